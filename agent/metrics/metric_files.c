@@ -9,6 +9,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -181,5 +182,5 @@ int metric_files_prune(int directory, int64_t now_ms) {
     }
     if (files.n > METRIC_FILES_MAX) evict_excess_files(directory, files.v, files.n);
     mem_free(files.v);
-    return r;
+    return r < 0 ? r : (int) MIN(files.n, METRIC_FILES_MAX);
 }

@@ -8,7 +8,7 @@
 #include "proto/base/err.h"
 #include "proto/model/series.h"
 
-enum { METRIC_VALUES = 4, METRIC_FILES_MAX = 2048 };
+enum { METRIC_VALUES = 4, METRIC_FILES_MAX = 8192 };
 
 /* The node's own series has an empty app. */
 struct metric_key {
@@ -35,7 +35,7 @@ must_use int metric_files_read(int directory, const char *app, const struct seri
                                metric_visit *visit, void *ctx);
 
 /* Deletes the series that ended more than 30 days before NOW_MS. Above METRIC_FILES_MAX, also deletes the stalest ones of
- * the owners that have most. */
+ * the owners that have most. Returns how many series are left, without the node's own. */
 must_use int metric_files_prune(int directory, int64_t now_ms);
 
 #endif

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdio.h>
 
 #include "agent/core/pending_call.h"
@@ -26,6 +27,7 @@ struct unsaved {
 struct metric_store {
     struct core *core;
     const char *name;
+    enum node_limit limit;
     void (*collect)(void *ctx);
     void *ctx;
     struct timer timer;
@@ -38,6 +40,7 @@ struct metric_store {
     pthread_mutex_t files_lock; /* lock before samples_lock */
     int64_t pruned_ms;
     int last_error;
+    atomic_uint n_series; /* at the last pruning; the loop reads it without the lock */
 };
 
 struct job {
@@ -101,8 +104,12 @@ static void flush_unsaved_samples(struct metric_store *m, int directory) {
         if (r < 0) error = r;
     }
     map_fini(&taken);
-    if (prunes && directory >= 0 && metric_files_prune(directory, clock_unix_ms()) == 0)
+    const int n_series =
+        prunes && directory >= 0 ? metric_files_prune(directory, clock_unix_ms()) : -1;
+    if (n_series >= 0) {
         m->pruned_ms = clock_mono_ms();
+        m->n_series = (unsigned) n_series;
+    }
     if (error && error != m->last_error)
         log_warn("metrics.write", "of=%s err=\"%s\" next=\"leave a gap\"", m->name,
                  err_text(error));
@@ -142,6 +149,8 @@ static void end_job(void *ctx) {
     else if (s)
         bus_respond_pb(s, j->query->response);
     if (j->query) free_query(j->query);
+    if (!j->store->closed)
+        core_set_limit_usage(j->store->core, j->store->limit, j->store->n_series, METRIC_FILES_MAX);
     j->store->jobs--;
     free_if_unused(j->store);
 }
@@ -184,12 +193,13 @@ static void on_minute(void *ctx) {
     schedule_next_minute_flush(m);
 }
 
-struct metric_store *metric_store_new(struct core *core, const char *name,
+struct metric_store *metric_store_new(struct core *core, const char *name, enum node_limit limit,
                                       void (*collect)(void *ctx), void *ctx) {
     struct metric_store *m = mem_alloc(sizeof *m);
     if (!m) return NULL;
     *m = (struct metric_store){.core = core,
                                .name = name,
+                               .limit = limit,
                                .collect = collect,
                                .ctx = ctx,
                                .samples_lock = PTHREAD_MUTEX_INITIALIZER,

@@ -11,7 +11,7 @@
 struct metric_store;
 
 /* Uses STATE/metrics/NAME. COLLECT (may be NULL) is called before each write, to add samples. NULL: out of memory. */
-struct metric_store *metric_store_new(struct core *core, const char *name,
+struct metric_store *metric_store_new(struct core *core, const char *name, enum node_limit limit,
                                       void (*collect)(void *ctx), void *ctx);
 void metric_store_close(struct metric_store *m); /* NULL allowed */
 

@@ -40,24 +40,46 @@ static void free_sweep(struct trees_sweep *j) {
     mem_free(j);
 }
 
-static int sweep_store(struct trees_sweep *j, const char *tenant) {
+static bool is_large_store(const Orlop__NodeSweepRequest *q, const char *tenant) {
+    return q->large_store && str_eq(q->large_store->tenant, tenant);
+}
+
+/* The trees that the store of TENANT keeps. The caller frees *RET, also after an error. */
+static int read_roots(const Orlop__NodeSweepRequest *q, const char *tenant,
+                      struct snapstore_id **ret, size_t *ret_n) {
     static const Orlop__NodeSweepRequest__Of none = ORLOP__NODE_SWEEP_REQUEST__OF__INIT;
+    if (is_large_store(q, tenant)) {
+        const ProtobufCBinaryData digests = q->large_store->trees;
+        if (!digests.len || digests.len % sizeof **ret) return -EINVAL;
+        *ret_n = digests.len / sizeof **ret;
+        *ret = mem_dup(digests.data, digests.len);
+        return *ret ? 0 : -ENOMEM;
+    }
+
     const Orlop__NodeSweepRequest__Of *of = &none;
-    char path[SNAPDIR_PATH_MAX], full[TENANT_FULL_MAX];
-    for (size_t i = 0; i < j->request->n_stores; i++)
-        if (str_eq(j->request->stores[i]->tenant, tenant)) of = j->request->stores[i];
-    auto_free struct snapstore_id *roots = mem_array(of->n_trees + 1, sizeof *roots);
-    if (!roots) return err_set(&j->err, -ENOMEM, "cannot remove unused snapshot data");
+    for (size_t i = 0; i < q->n_stores; i++)
+        if (str_eq(q->stores[i]->tenant, tenant)) of = q->stores[i];
+    *ret_n = of->n_trees;
+    if (!(*ret = mem_array(of->n_trees + 1, sizeof **ret))) return -ENOMEM;
     for (size_t i = 0; i < of->n_trees; i++)
-        if (snapstore_id_parse(of->trees[i], &roots[i]) < 0)
-            return err_say(&j->err, -EINVAL, "invalid snapshot tree ID");
+        if (snapstore_id_parse(of->trees[i], &(*ret)[i]) < 0) return -EINVAL;
+    return 0;
+}
+
+static int sweep_store(struct trees_sweep *j, const char *tenant) {
+    char path[SNAPDIR_PATH_MAX], full[TENANT_FULL_MAX];
+    auto_free struct snapstore_id *roots = NULL;
+    size_t n_roots = 0;
+    int r = read_roots(j->request, tenant, &roots, &n_roots);
+    if (r == -EINVAL) return err_say(&j->err, r, "invalid snapshot tree ID");
+    if (r < 0) return err_set(&j->err, r, "cannot remove unused snapshot data");
     const struct snapstore store =
         snapdir_tenant_store(&j->part->core->paths, tenant_full(tenant, "", full), NULL, path);
-    const struct snapstore_sweep what = {roots, of->n_trees, j->since_unix_ms};
+    const struct snapstore_sweep what = {roots, n_roots, j->since_unix_ms};
     struct snapstore_swept swept = {0};
     struct err err = {0};
-    const int cached = memory_cache_sweep(&store, roots, of->n_trees);
-    int r = snapstore_sweep(&store, &what, &swept, &err);
+    const int cached = memory_cache_sweep(&store, roots, n_roots);
+    r = snapstore_sweep(&store, &what, &swept, &err);
     if (r == -ENOSPC) {
         reserve_release_space_if_full(RESERVE_FOR_REMOVAL);
         r = snapstore_sweep(&store, &what, &swept, &err);
@@ -84,7 +106,8 @@ static void remove_unused_snapshot_data(void *ctx) {
     const struct strv busy = {.v = j->request->busy, .n = j->request->n_busy};
     for (struct dirent *e; (e = readdir(d)) != NULL;) {
         const char *tenant = str_eq(e->d_name, SNAPDIR_NO_TENANT) ? "" : e->d_name;
-        if (*e->d_name == '.' || strv_has(&busy, tenant) || sweep_store(j, tenant) == 0) continue;
+        const bool is_busy = strv_has(&busy, tenant) && !is_large_store(j->request, tenant);
+        if (*e->d_name == '.' || is_busy || sweep_store(j, tenant) == 0) continue;
         if (strv_add(&j->unswept, tenant) < 0) core_fatal("cannot allocate a job", -ENOMEM);
     }
     closedir(d);

@@ -254,8 +254,11 @@ Orlop__RouteStatsList meters_stats(const struct meters *m, const char *app, int6
     for (size_t i = 0; list.routes && map_next(&m->services, &i, NULL, &value);) {
         const struct service_meter *s = value;
         if (app && !(*tenant_bare(app) ? str_eq(app, s->app) : tenant_same(app, s->app))) continue;
-        for (size_t k = 0; list.n_routes < ROUTES_MAX && map_next(&s->routes, &k, &name, &route);)
+        for (size_t k = 0; map_next(&s->routes, &k, &name, &route);) {
+            list.truncated = list.n_routes == (until_ms ? ROUTE_HISTORIES_MAX : ROUTES_MAX);
+            if (list.truncated) return list;
             list.routes[list.n_routes++] = encode_route(route, name, until_ms, a);
+        }
     }
     return list;
 }

@@ -38,7 +38,8 @@ void route_history_collect(void *history) {
 void route_history_start(struct route_history *h, struct core *core, struct meters *meters) {
     h->meters = meters;
     h->collected_ms = clock_unix_ms();
-    h->store = core_require_alloc(metric_store_new(core, "routes", route_history_collect, h));
+    h->store = core_require_alloc(
+        metric_store_new(core, "routes", NODE_LIMIT_ROUTE_SERIES, route_history_collect, h));
 }
 
 void route_history_close(struct route_history *h) {
@@ -52,7 +53,9 @@ static void add_route_to_response(void *ctx, struct metric_key key,
     struct arena *a = &q->base.arena;
     const size_t n = q->base.window.points;
     for (size_t i = 0; i < n; i++) q->measured[i] |= points[i].samples > 0;
-    if (!*key.app || q->list.n_routes == ROUTES_MAX) return;
+    if (!*key.app) return;
+    q->list.truncated = q->list.n_routes == ROUTE_HISTORIES_MAX;
+    if (q->list.truncated) return;
     Orlop__RouteStats *m = arena_alloc(a, sizeof *m);
     uint64_t *lists = arena_alloc(a, 3 * n * sizeof *lists);
     if (!m || !lists) return;
@@ -81,8 +84,8 @@ void route_history_serve(struct route_history *h, const Orlop__RouteStatsRequest
     q->base.visit = add_route_to_response;
     q->base.response = &q->list.base;
     orlop__route_stats_list__init(&q->list);
-    q->list.routes =
-        core_require_alloc(arena_alloc(&q->base.arena, ROUTES_MAX * sizeof *q->list.routes));
+    q->list.routes = core_require_alloc(
+        arena_alloc(&q->base.arena, ROUTE_HISTORIES_MAX * sizeof *q->list.routes));
     q->list.step_ms = q->base.window.step_ms;
     q->list.step_measured = q->measured;
     q->list.n_step_measured = q->base.window.points;

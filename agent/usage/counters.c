@@ -273,7 +273,7 @@ static void free_call(struct counters_call *k) {
 }
 
 static void send_counters(struct bus_stream *s, struct counters_call *k) {
-    enum { ROUTES_BYTES = 8 << 20 };
+    enum { ROUTES_BYTES = 32 << 20 };
     SCOPED_ARENA(a, ROUTES_BYTES);
     const Orlop__RouteStatsList routes = meters_stats(k->routes, *k->of ? k->of : NULL, 0, &a);
     struct counters *c = &k->counters;

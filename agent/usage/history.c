@@ -125,7 +125,8 @@ int history_new(struct core *core, struct history **ret) {
     struct history *h = mem_zalloc(sizeof *h);
     if (!h) return -ENOMEM;
     h->core = core;
-    h->month = core_require_alloc(metric_store_new(core, "usage", NULL, NULL));
+    h->month =
+        core_require_alloc(metric_store_new(core, "usage", NODE_LIMIT_SERVICE_SERIES, NULL, NULL));
     h->now = &h->both[0];
     h->before = &h->both[1];
     h->hour.step_ms = series_step_ms();

@@ -8,6 +8,7 @@
 #include "open.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/base/str.h"
 
 static const char *text(const char *s) {
     return s ? s : "";
@@ -44,8 +45,9 @@ bool pools_read_saved(const struct paths *p, struct pools *ret) {
     if (!vips) return false;
     *vips++ = 0;
     vips[strcspn(vips, "\n")] = 0;
-    *ret = POOLS_FIXED;
-    return pools_parse(text, vips, ret, NULL) == 0;
+    *ret = (struct pools){.chosen = true};
+    return str_to_cidr4(text, &ret->networks, &ret->networks_len) == 0 &&
+           str_to_cidr4(vips, &ret->vips, &ret->vips_len) == 0 && pools_check(ret, NULL) == 0;
 }
 
 void pools_warn_of_host_overlap(const struct pools *p) {

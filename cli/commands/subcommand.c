@@ -166,6 +166,16 @@ void subcommand_mention_tenants(struct client *c, const char *how) {
     if (n) render_message("Not shown: %zu tenant%s with apps; see %s.", n, n == 1 ? "" : "s", how);
 }
 
+/* The field `omitted` of a list response; 0 if it has none. */
+static uint32_t count_omitted(const ProtobufCMessage *response) {
+    const ProtobufCFieldDescriptor *f =
+        protobuf_c_message_descriptor_get_field_by_name(response->descriptor, "omitted");
+    uint32_t n = 0;
+    if (f && f->type == PROTOBUF_C_TYPE_UINT32)
+        memcpy(&n, (const char *) response + f->offset, sizeof n);
+    return n;
+}
+
 static int request_list(struct client *c, const struct list_command *verb,
                         const struct list_options *o, struct arena *a, void **ret) {
     const int r = client_call_untyped(c, verb->method, verb->request, a, ret);
@@ -180,7 +190,8 @@ static void set_tenant(json_t *rows, const char *tenant) {
 }
 
 static int add_rows_of_tenants(struct client *c, const struct list_command *verb,
-                               const struct list_options *o, struct arena *a, json_t *to) {
+                               const struct list_options *o, struct arena *a, json_t *to,
+                               size_t *omitted) {
     struct err err = {0};
     const Orlop__TenantListAnswer *m = list_tenants(c, a, &err);
     if (!m) return cli_fail(cli_exit_of(err.code), "%s", err.text);
@@ -194,6 +205,7 @@ static int add_rows_of_tenants(struct client *c, const struct list_command *verb
         const int r = request_list(c, verb, o, a, &answer);
         client_act_for(c, "");
         if (r) return r;
+        *omitted += count_omitted(answer);
         json_auto_t *rows = rows_of(verb, o, answer);
         set_tenant(rows, m->tenants[i]->wanted->name);
         ensure(json_array_extend(to, rows) == 0);
@@ -211,11 +223,15 @@ static int list_items(struct cli *cli, const struct list_command *verb,
     if (!r) r = request_list(c, verb, o, &a, &answer);
     if (r) return r;
     json_auto_t *list = rows_of(verb, o, answer);
-    if (o->all_tenants) r = add_rows_of_tenants(c, verb, o, &a, list);
+    size_t omitted = count_omitted(answer);
+    if (o->all_tenants) r = add_rows_of_tenants(c, verb, o, &a, list, &omitted);
     if (!r) r = print_list(verb, o, answer, json_incref(list), &a);
     if (!r && verb->of_tenants && !o->all_tenants && !o->format && !o->quiet)
         subcommand_mention_tenants(c, "--all-tenants");
-    return r;
+    if (r || !omitted) return r;
+    fflush(stdout);
+    return cli_fail(EXIT_FAILED, "%zu more are not shown, because the list is too large%s", omitted,
+                    verb->app ? "; select an app" : "");
 }
 
 int list_run(struct cli *cli, const struct list_command *verb, int argc, char **argv) {

@@ -98,15 +98,50 @@ static int check_subnet(const char *what, uint32_t subnet, uint32_t prefix_len, 
                    what, text);
 }
 
-int pools_check(const struct pools *p, struct err *err) {
+static int check_no_overlap(const struct pools *p, struct err *err) {
     char a[POOLS_CIDR_MAX], b[POOLS_CIDR_MAX];
-    int r = check_subnet("the pool of networks", p->networks, p->networks_len, 8, 20, err);
-    if (!r) r = check_subnet("the pool of virtual addresses", p->vips, p->vips_len, 8, 24, err);
-    if (r < 0 || !value_subnets_overlap(p->networks, p->networks_len, p->vips, p->vips_len))
-        return r;
+    if (!value_subnets_overlap(p->networks, p->networks_len, p->vips, p->vips_len)) return 0;
     return err_say(err, -EINVAL, "the pools overlap: %s of networks, %s of virtual addresses",
                    pools_format_cidr(p->networks, p->networks_len, a),
                    pools_format_cidr(p->vips, p->vips_len, b));
+}
+
+int pools_check(const struct pools *p, struct err *err) {
+    int r = check_subnet("the pool of networks", p->networks, p->networks_len, 8, 20, err);
+    if (!r) r = check_subnet("the pool of virtual addresses", p->vips, p->vips_len, 8, 24, err);
+    const bool may_contain_vips = p->networks_len < p->vips_len;
+    return r < 0 || may_contain_vips ? r : check_no_overlap(p, err);
+}
+
+int pools_grow(const char *networks, struct pools *pools, struct err *err) {
+    char old[POOLS_CIDR_MAX];
+    struct pools p = *pools;
+    if (str_to_cidr4(networks, &p.networks, &p.networks_len) < 0)
+        return err_say(err, -EINVAL, "\"%.80s\" is not a.b.c.d/n without host bits", networks);
+    if (p.networks_len > pools->networks_len ||
+        !value_subnets_overlap(p.networks, p.networks_len, pools->networks, pools->networks_len))
+        return err_say(err, -EINVAL, "%.80s does not contain the current pool, %s", networks,
+                       pools_format_cidr(pools->networks, pools->networks_len, old));
+
+    p.chosen = true;
+    const int r = pools_check(&p, err);
+    if (!r) *pools = p;
+    return r;
+}
+
+void pools_advise_on_growth(const struct pools *p, char *ret, size_t size) {
+    char cidr[POOLS_CIDR_MAX];
+    for (uint32_t bits = 2; bits > 0; bits--) { /* four times as large, or else twice */
+        struct pools larger = *p;
+        larger.networks_len -= bits;
+        larger.networks &= UINT32_MAX << (32 - larger.networks_len);
+        if (pools_check(&larger, NULL) < 0) continue;
+        pools_format_cidr(larger.networks, larger.networks_len, cidr);
+        snprintf(ret, size, "if containers need no other host in %s, run `orlop network pool %s`",
+                 cidr, cidr);
+        return;
+    }
+    snprintf(ret, size, "remove networks, or give new ones a `subnet` outside the pool");
 }
 
 /* If the address pools overlap, moves the one that the user did not specify. */
@@ -131,6 +166,7 @@ int pools_parse(const char *networks, const char *vips, struct pools *pools, str
             return err_say(err, -EINVAL, "\"%.80s\" is not a.b.c.d/n without host bits", texts[i]);
     move_default_pool_on_overlap(networks, vips, &p);
     int r = pools_check(&p, err);
+    if (!r) r = check_no_overlap(&p, err);
     if (r < 0) return r;
     p.chosen = true;
     *pools = p;

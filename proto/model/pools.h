@@ -26,7 +26,12 @@ bool pools_choose_free_ranges(const struct host_subnets *r, struct pools *ret);
 /* Parses two CIDRs. "" keeps the value in *POOLS, unless it conflicts with the other. -EINVAL. */
 must_use int pools_parse(const char *networks, const char *vips, struct pools *pools,
                          struct err *err);
+/* Unlike pools_parse(), accepts a network pool that has grown around the pool of virtual IPs. */
 must_use int pools_check(const struct pools *p, struct err *err);
+/* Widens the network pool to NETWORKS, a CIDR that contains it. -EINVAL. */
+must_use int pools_grow(const char *networks, struct pools *pools, struct err *err);
+/* Writes the remedy for a network pool that is nearly full. */
+void pools_advise_on_growth(const struct pools *p, char *ret, size_t size);
 
 /* Returns POOLS_FIXED if M is NULL or invalid. */
 struct pools pools_from_pb(const Orlop__Pools *m);

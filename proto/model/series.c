@@ -33,6 +33,10 @@ struct series_window series_window_of(uint32_t hours, int64_t now_ms, int64_t si
     return w;
 }
 
+size_t series_max_for(size_t points) {
+    return points * SERIES_MAX <= SERIES_TOTAL_POINTS ? SERIES_MAX : SERIES_TOTAL_POINTS / points;
+}
+
 void series_init_window(struct series *s, const Orlop__UsageHistoryRequest *q, struct arena *a) {
     const struct series_window w = series_window_of(q->hours, q->now_unix_ms, 0);
     series_init(s, q, a, w.step_ms, w.until / w.factor + 1, w.points);
@@ -44,7 +48,9 @@ void series_init(struct series *s, const Orlop__UsageHistoryRequest *q, struct a
                          .request = q,
                          .arena = a,
                          .points = points,
-                         .most = SERIES_MAX};
+                         .most = series_max_for(points)};
+    const size_t accepted = q->max_series ? q->max_series : SERIES_MAX_BEFORE;
+    if (accepted < s->most) s->most = accepted;
     s->answer.step_ms = step_ms;
     s->answer.first_unix_ms = (last - (int64_t) points + 1) * step_ms;
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Aggregates time series for a USAGE_HISTORY response: over containers on a node, and over nodes in the scheduler. A
- * sum skips missing samples, and is a gap if all are missing. The response is marked if it exceeds SERIES_MAX
+ * sum skips missing samples, and is a gap if all are missing. The response is marked if it exceeds the limit of
  * series. Not thread-safe. */
 #ifndef ORLOP_PROTO_MODEL_SERIES_H
 #define ORLOP_PROTO_MODEL_SERIES_H
@@ -12,8 +12,11 @@
 enum {
     SERIES_POINTS = 240,
     SERIES_STEP_MS = 15000,
-    SERIES_MAX = 500,
-    SERIES_BYTES = 8 << 20, /* arena size for SERIES_MAX series */
+    SERIES_MAX = 4000,
+    SERIES_MAX_BEFORE = 500, /* what a scheduler of release 0.5 accepts */
+    SERIES_TOTAL_POINTS =
+        1000 * SERIES_POINTS, /* of a response; they fit into one message with any values */
+    SERIES_BYTES = 12 << 20,  /* arena size for a full response */
     SERIES_GAP = -1,
 };
 enum {
@@ -43,7 +46,7 @@ struct series {
     struct arena *arena;
     struct map named;
     size_t points;
-    size_t most; /* series limit; SERIES_MAX unless lowered */
+    size_t most; /* series limit; series_max_for() unless lowered */
 };
 
 struct series_name {
@@ -55,6 +58,9 @@ struct series_name {
 uint32_t series_step_ms(void);
 /* How many steps Q asks for. */
 size_t series_point_count(const Orlop__UsageHistoryRequest *q, uint32_t step_ms);
+
+/* How many series of POINTS steps a response can have. */
+size_t series_max_for(size_t points);
 
 /* POINTS steps, of which the last ends at LAST times STEP_MS. Q and A are borrowed. */
 void series_init(struct series *s, const Orlop__UsageHistoryRequest *q, struct arena *a,

@@ -15,8 +15,9 @@ enum {
     ROUTE_PATH_MAX = 200,
     ROUTE_KEY_MAX = ROUTE_HOST_MAX + ROUTE_PATH_MAX + 5,
     ROUTES_OF_SERVICE_MAX = 32,
-    ROUTES_MAX = 1000,           /* of the cluster */
-    ROUTES_OF_TENANTS_MAX = 750, /* all tenants together */
+    ROUTES_MAX = 4000,          /* of the cluster */
+    ROUTES_MAX_BEFORE = 1000,   /* before RULES_LARGER_LIMITS */
+    ROUTE_HISTORIES_MAX = 1000, /* routes in one response that has their time series */
     ROUTES_OF_TENANT_MAX = 100,
     ROUTE_TENANT_HOSTS_MAX = 64, /* Tenant.hosts */
     ROUTE_NODES_MAX = 64,

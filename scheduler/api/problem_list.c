@@ -2,11 +2,13 @@
 #include "problem_list.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "describe.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/codec/list_limit.h"
 #include "scheduler/cluster/cluster.h"
 #include "scheduler/core/cpu_budget.h"
 #include "scheduler/core/feature.h"
@@ -17,7 +19,8 @@ enum {
     SCAN_SLICE_NS = 15 * 1000 * 1000,
     SCAN_PAUSE_FACTOR = 50,
     SCAN_IDLE_MS = 30000, /* certificates expire and proxies fail without a log entry */
-    STATUS_PROBLEMS_MAX = 1000,
+    STATUS_PROBLEMS_MAX = 10000,
+    STATUS_PROBLEMS_BYTES = 6 << 20, /* the standbys and the pinned services need the rest */
 };
 
 static const Orlop__ServiceStatus *service_status_without_ports(struct describe *d,
@@ -142,7 +145,11 @@ static int fill_problems(struct sched *s, const char *tenant, Orlop__ClusterStat
         out->warnings += !is_critical(m);
     }
     qsort(out->problems, out->n_problems, sizeof *out->problems, by_urgency);
-    if (out->n_problems > STATUS_PROBLEMS_MAX) out->n_problems = STATUS_PROBLEMS_MAX;
+    const size_t listed =
+        list_count_fitting(out->problems, MIN(out->n_problems, STATUS_PROBLEMS_MAX), LIST_FIRST,
+                           STATUS_PROBLEMS_BYTES);
+    out->problems_omitted = (uint32_t) (out->n_problems - listed);
+    out->n_problems = listed;
     const char *health = out->critical || !s->ready ? PROBLEM_CRITICAL
                          : out->warnings            ? PROBLEM_WARNING
                                                     : "healthy";

@@ -6,6 +6,7 @@
 #include "handlers.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/codec/list_limit.h"
 #include "proto/model/tenant.h"
 #include "scheduler/state/secret_store.h"
 #include "write.h"
@@ -49,24 +50,66 @@ void api__content_create(struct sched *s, struct bus_stream *stream, const Proto
         api__write(s, stream, ORLOP__ENTRY__WHAT_CONTENT_CREATE, req, r->request);
 }
 
-static Orlop__ContentInfo *describe(const struct state *s, struct arena *a,
-                                    const Orlop__StoredContent *c) {
-    Orlop__ContentInfo *m = arena_alloc(a, sizeof *m);
-    if (!m) return NULL;
+struct content_listing {
+    const struct state *state;
+    struct arena *arena;
+    struct index infos;    /* address of a struct stored_content -> its ContentInfo */
+    const struct app *app; /* whose secrets and configs are being visited */
+};
+
+static int add_content(struct content_listing *l, const struct stored_content *stored,
+                       Orlop__ContentListAnswer *out) {
+    static char config[] = "config", secret[] = "secret";
+    const Orlop__StoredContent *c = stored->m;
+    Orlop__ContentInfo *m = out->contents[out->n_contents++] = arena_alloc(l->arena, sizeof *m);
+    if (!m) return -ENOMEM;
     orlop__content_info__init(m);
     m->name = c->name;
-    m->kind = arena_strdup(a, c->config ? "config" : "secret");
+    m->kind = c->config ? config : secret;
     m->size_bytes = c->data.len;
     m->created_unix_ms = c->created_unix_ms;
     m->labels = c->labels;
     m->n_labels = c->n_labels;
-    m->apps = arena_alloc(a, (map_len(&s->apps) + 1) * sizeof *m->apps);
+    return index_set(&l->infos, (uintptr_t) stored, m);
+}
+
+static int add_app_to_content(void *ctx, bool config, const char *name) {
+    const struct content_listing *l = ctx;
+    char *app = (char *) (uintptr_t) tenant_bare(l->app->name);
+    const struct stored_content *c = secret_store_find(l->state, l->app->owner.name, config, name);
+    Orlop__ContentInfo *m = c ? index_get(&l->infos, (uintptr_t) c) : NULL;
+    if (!m || (m->n_apps && m->apps[m->n_apps - 1] == app)) return 0;
+
+    const bool is_full = (m->n_apps & (m->n_apps - 1)) == 0; /* it doubles at each power of two */
+    if (is_full) {
+        char **apps = arena_alloc(l->arena, (2 * m->n_apps + 1) * sizeof *apps);
+        if (!apps) return -ENOMEM;
+        if (m->n_apps) memcpy(apps, m->apps, m->n_apps * sizeof *apps);
+        m->apps = apps;
+    }
+    m->apps[m->n_apps++] = app;
+    return 0;
+}
+
+/* Visits the store once, and then each app once. */
+static int list_contents(const struct state *s, const Orlop__ContentListRequest *q, struct arena *a,
+                         Orlop__ContentListAnswer *out) {
+    struct content_listing l = {.state = s, .arena = a};
     void *value;
-    for (size_t i = 0; m->apps && map_next(&s->apps, &i, NULL, &value);)
-        if (secret_store_is_used(value, c->tenant, c->config, c->name))
-            m->apps[m->n_apps++] =
-                (char *) (uintptr_t) tenant_bare(((const struct app *) value)->name);
-    return m->apps && m->kind ? m : NULL;
+    out->contents = arena_alloc(a, (map_len(&s->contents) + 1) * sizeof *out->contents);
+    int r = out->contents ? 0 : -ENOMEM;
+    for (size_t i = 0; !r && map_next(&s->contents, &i, NULL, &value);) {
+        const struct stored_content *c = value;
+        if (str_eq(q->tenant, c->m->tenant) && (!*q->name || str_eq(q->name, c->m->name)))
+            r = add_content(&l, c, out);
+    }
+    for (size_t i = 0; !r && map_next(&s->apps, &i, NULL, &value);) {
+        l.app = value;
+        if (str_eq(q->tenant, l.app->owner.name))
+            r = secret_store_visit_used(l.app, add_app_to_content, &l);
+    }
+    index_fini(&l.infos);
+    return r;
 }
 
 void api__content_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
@@ -76,21 +119,12 @@ void api__content_list(struct sched *s, struct bus_stream *stream, const Protobu
         bus_fail(stream, -ENOENT, "no such secret or config: %s", r->name);
         return;
     }
-    struct arena a;
-    arena_init(&a, API_BUDGET_BYTES);
+    SCOPED_ARENA(a, API_BUDGET_BYTES);
     Orlop__ContentListAnswer m = ORLOP__CONTENT_LIST_ANSWER__INIT;
-    m.contents = arena_alloc(&a, (map_len(&s->state.contents) + 1) * sizeof(void *));
-    bool ok = m.contents != NULL;
-    void *value;
-    for (size_t i = 0; ok && map_next(&s->state.contents, &i, NULL, &value);) {
-        const Orlop__StoredContent *c = ((const struct stored_content *) value)->m;
-        if (!str_eq(r->tenant, c->tenant) || (*r->name && !str_eq(r->name, c->name))) continue;
-        m.contents[m.n_contents] = describe(&s->state, &a, c);
-        ok = m.contents[m.n_contents++] != NULL;
-    }
-    if (ok)
-        bus_respond_pb(stream, &m.base);
-    else
+    if (list_contents(&s->state, r, &a, &m) < 0) {
         bus_fail(stream, -ENOMEM, "out of memory");
-    arena_fini(&a);
+        return;
+    }
+    LIST_TRUNCATE(&m, contents, LIST_FIRST);
+    bus_respond_pb(stream, &m.base);
 }

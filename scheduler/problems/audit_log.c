@@ -58,7 +58,7 @@ static struct group *group_of(struct audit_log *log, const char *name) {
 }
 
 /* Ties go by name, so that a scheduler that loaded a snapshot evicts the same record. */
-static void evict_from_largest_group(struct audit_log *log) {
+static struct group *largest_group(const struct audit_log *log) {
     struct group *largest = NULL;
     const char *name, *largest_name = "";
     void *value;
@@ -71,15 +71,37 @@ static void evict_from_largest_group(struct audit_log *log) {
         }
     }
     ensure(largest);
-    struct row *oldest = list_entry(largest->rows.next, struct row, group_link);
+    return largest;
+}
+
+static struct row *oldest_row(const struct group *g) {
+    return list_entry(g->rows.next, struct row, group_link);
+}
+
+static void evict_oldest_row(struct audit_log *log, struct group *g) {
+    struct row *oldest = oldest_row(g);
+    if (oldest->m.time_unix_ms > log->dropped_ms) log->dropped_ms = oldest->m.time_unix_ms;
     list_del(&oldest->link);
     list_del(&oldest->group_link);
-    if (--largest->n == 0) mem_free(map_del(&log->groups, group_name(&oldest->m)));
+    if (--g->n == 0) mem_free(map_del(&log->groups, group_name(&oldest->m)));
     mem_free(oldest);
     log->n--;
 }
 
-int audit_log_add(struct audit_log *log, const Orlop__AuditRecord *m) {
+/* One new record evicts at most two, so the log shrinks after a burst, and a record with a wrong time does little
+ * harm. Ages are relative to that record, so that all schedulers evict the same ones. */
+static void evict_excess_rows(struct audit_log *log, int64_t now_ms) {
+    enum { EVICTIONS_MAX = 2 };
+    for (int i = 0; i < EVICTIONS_MAX && log->n > AUDIT_RECORDS_MIN; i++) {
+        struct group *g = largest_group(log);
+        const bool has_expired = now_ms > AUDIT_RETENTION_MS &&
+                                 oldest_row(g)->m.time_unix_ms < now_ms - AUDIT_RETENTION_MS;
+        if (log->n <= AUDIT_RECORDS_MAX && !has_expired) return;
+        evict_oldest_row(log, g);
+    }
+}
+
+int audit_log_load(struct audit_log *log, const Orlop__AuditRecord *m) {
     struct row *row = row_new(m);
     struct group *g = row ? group_of(log, group_name(m)) : NULL;
     if (!g) {
@@ -90,8 +112,24 @@ int audit_log_add(struct audit_log *log, const Orlop__AuditRecord *m) {
     list_add_tail(&log->rows, &row->link);
     list_add_tail(&g->rows, &row->group_link);
     g->n++;
-    if (++log->n > AUDIT_RECORDS_MAX) evict_from_largest_group(log);
+    log->n++;
     return 0;
+}
+
+int audit_log_add(struct audit_log *log, const Orlop__AuditRecord *m) {
+    const int r = audit_log_load(log, m);
+    if (!r) evict_excess_rows(log, m->time_unix_ms);
+    return r;
+}
+
+size_t audit_log_count_since(const struct audit_log *log, int64_t since_ms) {
+    size_t older = 0;
+    if (!log->n) return 0;
+    list_each (it, &log->rows) {
+        if (list_entry(it, struct row, link)->m.time_unix_ms >= since_ms) break;
+        older++;
+    }
+    return log->n - older;
 }
 
 Orlop__AuditRecord **audit_log_list(const struct audit_log *log, struct arena *a) {

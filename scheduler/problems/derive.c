@@ -41,6 +41,7 @@ void problem_report(const struct problem_sink *to, struct finding f, const char 
     m.since_unix_ms = f.since_ms > 0 && f.since_ms < to->now_ms ? f.since_ms : to->now_ms;
     if (f.node) m.node = (char *) (uintptr_t) f.node;
     if (f.app) m.app = (char *) (uintptr_t) f.app;
+    if (f.limit) m.limit = (char *) (uintptr_t) f.limit;
     if (f.service) {
         m.tenant = f.service->app->spec->app->tenant;
         m.app = (char *) (uintptr_t) tenant_bare(f.service->app->name);

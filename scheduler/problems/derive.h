@@ -29,7 +29,8 @@ struct finding {
     enum problem_kind kind;
     const char *node; /* the subject is a node, a service, or with neither the cluster */
     const struct service *service;
-    const char *app; /* instead of a service: an app that need not exist; for cluster_problems */
+    const char *app;   /* instead of a service: an app that need not exist; for cluster_problems */
+    const char *limit; /* for PROBLEM_LIMIT_NEAR: its name */
     const char *severity; /* NULL: that of its kind */
     int64_t since_ms;     /* 0: the time at which it is first found */
     int64_t delay_ms;
@@ -46,7 +47,8 @@ struct node_facts {
     struct disk_space disk, volumes_disk;
     int64_t clock_skew_ms; /* its clock minus the leader's */
     int64_t cert_until_s;
-    const char *memory_shortage; /* see memory_shortage_describe */
+    const char *memory_shortage;      /* see memory_shortage_describe */
+    const struct limit_usage *limits; /* by enum node_limit */
     const Orlop__PathFault *path_faults;
     size_t n_path_faults;
 };

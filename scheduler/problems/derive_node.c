@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "limits.h"
 #include "proto/base/buf.h"
 #include "proto/model/node_path.h"
 #include "scheduler/state/data/locality.h"
@@ -151,6 +152,7 @@ void problems_derive_node(const struct problem_sink *to, const struct node *n,
     if (!str_empty(facts->memory_shortage))
         problem_report(to, (struct finding){.kind = PROBLEM_MEMORY_LOW, .node = n->name},
                        "node %s %s", n->name, facts->memory_shortage);
+    if (facts->limits) limits_check_node(to, n->name, facts->limits);
     check_volumes(to, n);
     check_clock(to, n, facts->clock_skew_ms);
     check_certificate(to, n, facts->cert_until_s);

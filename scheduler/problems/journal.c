@@ -82,6 +82,7 @@ static int fill_snapshot(const struct journal *j, struct arena *a, Orlop__Journa
     m->events = arena_alloc(a, EVENTS_MAX * sizeof *m->events);
     m->audit = audit_log_list(&j->audit, a);
     m->n_audit = j->audit.n;
+    m->audit_dropped_unix_ms = j->audit.dropped_ms;
     if (!m->opened || !m->events || !m->audit) return -ENOMEM;
     m->n_opened = list_problems_missing_from(&j->logged, &(struct problem_table){0}, m->opened, n);
     for (uint64_t at = 0; events_seek(j->events, &at, &local); at++) {
@@ -102,6 +103,16 @@ int journal_pack_snapshot(const struct journal *j, ProtobufCBinaryData *ret) {
     return r;
 }
 
+/* A Raft snapshot fills an empty log, and must keep every record that its writer kept. */
+static int apply_audit_records(struct audit_log *log, const Orlop__Journal *m) {
+    const bool is_whole_log = !log->n;
+    int r = 0;
+    if (is_whole_log) log->dropped_ms = m->audit_dropped_unix_ms;
+    for (size_t i = 0; !r && i < m->n_audit; i++)
+        r = is_whole_log ? audit_log_load(log, m->audit[i]) : audit_log_add(log, m->audit[i]);
+    return r;
+}
+
 static int apply_journal(struct journal *j, const Orlop__Journal *m, int64_t now_ms) {
     bool own = m->origin == j->origin;
     if (own && m->next_event > j->next_event) j->next_event = m->next_event;
@@ -110,8 +121,7 @@ static int apply_journal(struct journal *j, const Orlop__Journal *m, int64_t now
         if (e && e->time_unix_ms > now_ms) e->time_unix_ms = now_ms;
         events_import(j->events, m->events[i]);
     }
-    for (size_t i = 0; i < m->n_audit; i++)
-        if (audit_log_add(&j->audit, m->audit[i]) < 0) return -ENOMEM;
+    if (apply_audit_records(&j->audit, m) < 0) return -ENOMEM;
     for (size_t i = 0; i < m->n_resolved; i++) problem_table_remove(&j->logged, m->resolved[i]);
     for (size_t i = 0; i < m->n_opened; i++)
         if (!problem_table_put(&j->logged, m->opened[i])) return -ENOMEM;

@@ -107,6 +107,7 @@ const struct problem_def problem_defs[PROBLEM__KINDS] = {
     [PROBLEM_VOLUME_MISSING] = {"volume.missing", PROBLEM_CRITICAL, "see `orlop data ls`"},
     [PROBLEM_MEMORY_LOW] = {"node.memory_low", PROBLEM_WARNING,
                             "give the largest users a memory limit, move them, or add memory"},
+    [PROBLEM_LIMIT_NEAR] = {"limit.near", PROBLEM_WARNING, "remove what is no longer needed"},
     [PROBLEM_VOLUME_DISK_LOW] = {"volume.disk_low", PROBLEM_WARNING, free_volumes_disk},
     [PROBLEM_VOLUME_DISK_FULL] = {"volume.disk_full", PROBLEM_CRITICAL, free_volumes_disk},
     [PROBLEM_FAILOVER_BLOCKED] = {"failover.blocked", PROBLEM_WARNING,

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <sys/random.h>
 
+#include "limits.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
@@ -133,6 +134,7 @@ static void derive_node_problems(struct sched *s, const struct problem_sink *to)
             facts.disk = info.disk;
             facts.volumes_disk = info.volumes_disk;
             facts.memory_shortage = info.memory_shortage;
+            facts.limits = info.limits;
             facts.clock_skew_ms = info.clock_known ? info.clock_skew_ms : 0;
             facts.cert_until_s = info.cert_until_s;
         }
@@ -157,10 +159,12 @@ void problems_refresh_cluster(struct sched *s, bool has_leader) {
     const struct problem_sink to = {add_finding, t, sched_now_ms(s)};
     problems_scheduler_facts(s, &facts);
     problems_derive_schedulers(&to, &facts);
-    if (s->ready)
+    if (s->ready) {
         derive_node_problems(s, &to);
-    else if (!facts.state_unknown) /* the problems in a Raft snapshot may be long resolved */
+        limits_check_state(&to, &s->state);
+    } else if (!facts.state_unknown) { /* the problems in a Raft snapshot may be long resolved */
         add_last_leader_problems(p);
+    }
     feature_each (f, cluster_problems)
         if (s->ready) f->cluster_problems(s, &to);
     problem_table_end_pass(t, "", clock_mono_ms());

@@ -11,7 +11,8 @@
 #include "proto/model/tenant.h"
 
 const char *problem_key(const Orlop__Problem *m, char buf[static PROBLEM_KEY_MAX]) {
-    snprintf(buf, PROBLEM_KEY_MAX, "%s/%s/%s/%s", m->code, m->app, m->service, m->node);
+    snprintf(buf, PROBLEM_KEY_MAX, "%s/%s/%s/%s/%s", m->code, m->app, m->service, m->node,
+             m->limit);
     return buf;
 }
 
@@ -21,8 +22,8 @@ static const char *scope_of(const Orlop__Problem *m, char buf[static TENANT_FULL
 
 static struct problem *problem_new(const Orlop__Problem *from) {
     Orlop__Problem m = *from;
-    char **fields[] = {&m.code,    &m.severity, &m.tenant, &m.app,
-                       &m.service, &m.node,     &m.text,   &m.remedy};
+    char **fields[] = {&m.code, &m.severity, &m.tenant, &m.app,  &m.service,
+                       &m.node, &m.text,     &m.remedy, &m.limit};
     size_t size = 0;
     for (size_t i = 0; i < array_len(fields); i++) size += strlen(*fields[i]) + 1;
     struct problem *p = mem_zalloc(sizeof *p + size);

@@ -202,6 +202,22 @@ static bool shares_token_limit(const struct state *s, const Orlop__StoredToken *
     return s->rules < RULES_TENANT_TOKENS || !a->kind || str_eq(a->tenant, b->tenant);
 }
 
+size_t identities_api_tokens_max(const struct state *s) {
+    return s->rules < RULES_LARGER_LIMITS ? IDENTITIES_TOKENS_MAX : IDENTITIES_API_TOKENS_MAX;
+}
+
+struct token_counts identities_count_tokens(const struct state *s, int64_t now_ms) {
+    struct token_counts n = {0};
+    const Orlop__StoredToken *t;
+    for (size_t i = 0; (t = identities_next(&s->identities.tokens, &i));) {
+        if (is_dashboard_token(t) || !identities_token_is_valid(s, t, now_ms)) continue;
+        n.join += !t->kind;
+        n.api += t->kind && !*t->tenant;
+        n.of_tenants += t->kind && *t->tenant;
+    }
+    return n;
+}
+
 /* At the limit, the oldest browser token is evicted. */
 static int make_room_for_token(struct state *s, const Orlop__StoredToken *next, struct err *why) {
     const Orlop__StoredToken *t, *evicted = NULL;
@@ -214,13 +230,15 @@ static int make_room_for_token(struct state *s, const Orlop__StoredToken *next, 
     }
     const bool tenants_full =
         next->kind && *next->tenant && of_tenants >= IDENTITIES_TENANT_TOKENS_MAX;
-    if (n < IDENTITIES_TOKENS_MAX && !tenants_full) return 0;
+    const size_t max =
+        next->kind && !*next->tenant ? identities_api_tokens_max(s) : IDENTITIES_TOKENS_MAX;
+    if (n < max && !tenants_full) return 0;
     if (evicted) {
         forget_token(s, evicted);
         return 0;
     }
-    return err_say(why, -ENOSPC, "the limit of %d tokens%s is reached: remove some",
-                   tenants_full ? IDENTITIES_TENANT_TOKENS_MAX : IDENTITIES_TOKENS_MAX,
+    return err_say(why, -ENOSPC, "the limit of %zu tokens%s is reached: remove some",
+                   tenants_full ? IDENTITIES_TENANT_TOKENS_MAX : max,
                    tenants_full ? " for all tenants together" : "");
 }
 
@@ -619,7 +637,8 @@ int identities_restore(struct state *s, const Orlop__Snapshot *m, struct err *er
     char id[TOKEN_ID_MAX];
     int r = 0;
     if (m->n_cas > IDENTITIES_CAS_MAX ||
-        m->n_tokens > 2 * (size_t) IDENTITIES_TOKENS_MAX + IDENTITIES_TENANT_TOKENS_MAX ||
+        m->n_tokens >
+            IDENTITIES_TOKENS_MAX + IDENTITIES_API_TOKENS_MAX + IDENTITIES_TENANT_TOKENS_MAX ||
         m->n_principals > IDENTITIES_MAX)
         return err_say(err, -EBADMSG, "Raft snapshot: too many identities");
     for (size_t i = 0; i < m->n_cas && !r; i++)

@@ -16,7 +16,8 @@
 
 enum {
     IDENTITIES_CAS_MAX = 2,
-    IDENTITIES_TOKENS_MAX = 256, /* join tokens; other tokens of administrators, or of one tenant */
+    IDENTITIES_TOKENS_MAX = 256,         /* join tokens; other tokens of one tenant */
+    IDENTITIES_API_TOKENS_MAX = 4096,    /* other tokens without a tenant, such as deploy tokens */
     IDENTITIES_TENANT_TOKENS_MAX = 4096, /* other tokens of all tenants together */
     IDENTITIES_MAX = 20000,
     IDENTITIES_KEYS_MAX = 8, /* per principal; older keys become invalid */
@@ -62,6 +63,12 @@ must_use int identities_check_join_token(const struct state *s, ProtobufCBinaryD
 /* Returns the API token, of any kind, with this hash if it is valid at NOW_MS; otherwise NULL. */
 const Orlop__StoredToken *identities_find_bearer_token(const struct state *s, const uint8_t *hash,
                                                        int64_t now_ms);
+/* Valid tokens, except browser tokens, which are evicted to make room. */
+struct token_counts {
+    size_t join, api /* without a tenant */, of_tenants;
+};
+struct token_counts identities_count_tokens(const struct state *s, int64_t now_ms);
+size_t identities_api_tokens_max(const struct state *s);
 /* Admission: rejects API tokens while an older scheduler would treat them as join tokens. */
 must_use int identities_admit_token_create(const struct state *s,
                                            const Orlop__TokenCreateRequest *r, struct err *why);

@@ -19,7 +19,7 @@ enum {
     CONTENT_BUDGET = 4 << 20,
     LABELS_BYTES = 64 << 10, /* packed, with the name: they fit the budget however short each is */
     TENANT_LABELS_BYTES = 4 << 10,
-    TENANT_CONTENTS_MAX = STATE_CONTENTS_MAX / 10, /* the store is one */
+    TENANT_CONTENTS_MAX = 100,
 };
 
 static const char *word(bool config) {
@@ -48,6 +48,24 @@ void secret_store_free(struct stored_content *c) {
     mem_free(c);
 }
 
+struct secret_store_size secret_store_max(const struct state *s) {
+    static const struct secret_store_size before = {1000, 16 << 20};
+    static const struct secret_store_size now = {SECRET_STORE_ITEMS_MAX, SECRET_STORE_BYTES};
+    return s->rules < RULES_LARGER_LIMITS ? before : now;
+}
+
+struct secret_store_size secret_store_size_of_tenants(const struct state *s) {
+    struct secret_store_size sum = {0};
+    void *value;
+    for (size_t i = 0; map_len(&s->tenants) && map_next(&s->contents, &i, NULL, &value);) {
+        const Orlop__StoredContent *m = ((const struct stored_content *) value)->m;
+        if (!*m->tenant) continue;
+        sum.items++;
+        sum.bytes += m->data.len;
+    }
+    return sum;
+}
+
 static size_t count_of(const struct state *s, const char *tenant) {
     size_t n = 0;
     void *value;
@@ -68,10 +86,11 @@ static int check(const struct state *s, const Orlop__StoredContent *m, struct er
     if (*m->tenant && count_of(s, m->tenant) >= TENANT_CONTENTS_MAX)
         return err_say(why, -EDQUOT, "a tenant has at most %d secrets and configs",
                        TENANT_CONTENTS_MAX);
-    if (map_len(&s->contents) >= STATE_CONTENTS_MAX ||
-        s->contents_bytes + m->data.len > STATE_CONTENTS_BYTES)
-        return err_say(why, -ENOSPC, "the store has room for %d secrets and configs, %d MiB in all",
-                       STATE_CONTENTS_MAX, STATE_CONTENTS_BYTES >> 20);
+    const struct secret_store_size max = secret_store_max(s);
+    if (map_len(&s->contents) >= max.items || s->contents_bytes + m->data.len > max.bytes)
+        return err_say(why, -ENOSPC,
+                       "the store has room for %zu secrets and configs, %zu MiB in all", max.items,
+                       max.bytes >> 20);
     return 0;
 }
 
@@ -124,21 +143,34 @@ int apply__content_create(struct state *s, const Orlop__ContentCreateRequest *r,
     return e ? e : secret_store_restore(s, &m, why);
 }
 
-static bool refers_to(const Orlop__App *app, bool config, const char *name) {
-    Orlop__Content *const *list = config ? app->configs : app->secrets;
-    for (size_t i = 0, n = config ? app->n_configs : app->n_secrets; i < n; i++)
-        if (str_eq(list[i]->external, name)) return true;
-    return false;
+/* Returns the first nonzero result of VISIT. */
+static int visit_manifest(const Orlop__App *app, secret_store_visitor *visit, void *ctx) {
+    int r = 0;
+    for (size_t i = 0; !r && i < app->n_secrets; i++)
+        if (*app->secrets[i]->external) r = visit(ctx, false, app->secrets[i]->external);
+    for (size_t i = 0; !r && i < app->n_configs; i++)
+        if (*app->configs[i]->external) r = visit(ctx, true, app->configs[i]->external);
+    return r;
+}
+
+int secret_store_visit_used(const struct app *a, secret_store_visitor *visit, void *ctx) {
+    const struct spec *p;
+    int r = 0;
+    for (size_t i = 0; !r && (p = legacy_next_fallback(a, &i));)
+        r = visit_manifest(p->app, visit, ctx);
+    for (size_t i = 0; !r && (p = release_claim(a, i)); i++) r = visit_manifest(p->app, visit, ctx);
+    return r;
+}
+
+static int is_wanted_content(void *wanted, bool config, const char *name) {
+    const Orlop__StoredContent *m = wanted;
+    return config == (m->config != 0) && str_eq(name, m->name);
 }
 
 bool secret_store_is_used(const struct app *a, const char *tenant, bool config, const char *name) {
-    if (!str_eq(a->spec->app->tenant, tenant)) return false;
-    const struct spec *p;
-    for (size_t i = 0; (p = legacy_next_fallback(a, &i));)
-        if (refers_to(p->app, config, name)) return true;
-    for (size_t i = 0; (p = release_claim(a, i)); i++)
-        if (refers_to(p->app, config, name)) return true;
-    return false;
+    Orlop__StoredContent wanted = {.config = config, .name = (char *) (uintptr_t) name};
+    return str_eq(a->spec->app->tenant, tenant) &&
+           secret_store_visit_used(a, is_wanted_content, &wanted);
 }
 
 int secret_store_may_remove(const struct state *s, const Orlop__ContentRemoveRequest *r,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* The store of `external` secrets and configs. Event loop only.
  * Items are immutable, so a revision holds copies (secret_store_fill) and treats them like inline ones. The limits are
- * STATE_CONTENTS_MAX, STATE_CONTENTS_BYTES and 64 KiB of labels per item. Tenants get shares of the first two. */
+ * secret_store_max() and 64 KiB of labels per item. Tenants get shares of the former. */
 #ifndef ORLOP_SCHEDULER_STATE_SECRET_STORE_H
 #define ORLOP_SCHEDULER_STATE_SECRET_STORE_H
 
@@ -34,5 +34,18 @@ const struct stored_content *secret_store_find(const struct state *s, const char
 bool secret_store_is_used(const struct app *a, const char *tenant, bool config, const char *name);
 must_use int secret_store_restore(struct state *s, const Orlop__StoredContent *m, struct err *why);
 void secret_store_free(struct stored_content *c);
+
+enum { SECRET_STORE_ITEMS_MAX = 10000, SECRET_STORE_BYTES = 64 << 20 };
+
+struct secret_store_size {
+    size_t items, bytes;
+};
+struct secret_store_size secret_store_max(const struct state *s);
+struct secret_store_size secret_store_size_of_tenants(const struct state *s);
+
+/* Calls VISIT, possibly more than once, for each external secret and config that A needs. A nonzero result ends the
+ * walk, and is returned. */
+typedef int secret_store_visitor(void *ctx, bool config, const char *name);
+int secret_store_visit_used(const struct app *a, secret_store_visitor *visit, void *ctx);
 
 #endif

@@ -41,9 +41,7 @@ enum {
     STATE_NODES_MAX = SLOTS_MAX,           /* their numbers are slots of global services */
     STATE_NODES_MAX_BEFORE = 10000,        /* before RULES_MANY_NODES */
     STATE_HOMES_MAX = 65536,
-    STATE_IMAGES_MAX = 4096,   /* names of images */
-    STATE_CONTENTS_MAX = 1000, /* secrets and configs in the store */
-    STATE_CONTENTS_BYTES = 16 << 20,
+    STATE_IMAGES_MAX = 4096,    /* names of images */
     STATE_COOLDOWN_MS = 120000, /* cooldown before an address is reused */
     STATE_COOLDOWN_EXPIRE_MS = 600000,
     STATE_MEMBERS_MAX = 9,
@@ -384,7 +382,7 @@ struct state {
     size_t n_tombs;
     uint64_t
         tombs_since;    /* deletions up to this idx are forgotten: older sessions need a full set */
-    struct pools pools; /* for subnets and VIPs; fixed while any network exists */
+    struct pools pools; /* for subnets and VIPs; while any network exists, they can only grow */
     uint32_t next_network, next_vip, next_node;
     uint64_t next_service;
     uint32_t next_task;         /* within the entry that is being applied */

@@ -11,8 +11,8 @@
 static const struct usage usage = {
     .dry_run = true,
     .line = "audit [OPTIONS]",
-    .summary = "List who changed what and when, oldest first. The cluster keeps 10,000 records.\n"
-               "Only administrators can read them.",
+    .summary = "List who changed what and when, oldest first. The cluster keeps the records of\n"
+               "30 days, and at least 10,000. Only administrators can read them.",
     .examples = "orlop audit --since 24h\n"
                 "orlop --tenant acme audit --format json",
 };
@@ -34,6 +34,52 @@ static void print_records(const Orlop__AuditList *list) {
     table_print(&t);
 }
 
+/* OLDER is the response for the time up to the first record of LIST, so it repeats the records of that time. */
+static void prepend_older_records(Orlop__AuditList *list, const Orlop__AuditList *older,
+                                  struct arena *a) {
+    const int64_t boundary_ms = list->records[0]->time_unix_ms;
+    const size_t total = list->n_records + list->omitted;
+    Orlop__AuditRecord **all =
+        need(arena_alloc(a, (older->n_records + list->n_records) * sizeof *all));
+    size_t n = 0;
+    for (size_t i = 0; i < older->n_records; i++) all[n++] = older->records[i];
+    for (size_t i = 0; i < list->n_records; i++)
+        if (list->records[i]->time_unix_ms > boundary_ms) all[n++] = list->records[i];
+    list->records = all;
+    list->n_records = n;
+    list->omitted = n < total ? (uint32_t) (total - n) : 0;
+}
+
+/* A response has only the newest records, so this requests older ones for as long as there are any. */
+static int fetch_records(struct client *c, int64_t since_ms, struct arena *a,
+                         Orlop__AuditList **ret) {
+    Orlop__AuditListRequest q = ORLOP__AUDIT_LIST_REQUEST__INIT;
+    Orlop__AuditList *list, *page;
+    q.since_unix_ms = since_ms;
+    int r = client_call(c, ORLOP__PROBLEMS_METHOD__AUDIT_LIST, &q, a, &list);
+    if (r) return r;
+
+    for (page = list; page->omitted && page->n_records;) {
+        const int64_t oldest_ms = list->records[0]->time_unix_ms;
+        if (q.until_unix_ms && oldest_ms >= q.until_unix_ms) break; /* a whole page has one time */
+        q.until_unix_ms = oldest_ms;
+        r = client_call(c, ORLOP__PROBLEMS_METHOD__AUDIT_LIST, &q, a, &page);
+        if (r) return r;
+        prepend_older_records(list, page, a);
+    }
+    *ret = list;
+    return 0;
+}
+
+static void mention_missing_records(const Orlop__AuditList *list) {
+    char stamp[DURATION_STAMP_MAX];
+    fflush(stdout);
+    if (list->omitted) render_message("%u more records are not shown", list->omitted);
+    if (list->dropped_until_unix_ms)
+        render_message("the log has dropped records up to %.19sZ",
+                       duration_stamp(list->dropped_until_unix_ms * 1000000, stamp));
+}
+
 int cmd_audit(struct cli *cli, int argc, char **argv) {
     const char *format = NULL, *since = NULL;
     int64_t since_ns = 0;
@@ -49,17 +95,17 @@ int cmd_audit(struct cli *cli, int argc, char **argv) {
     if (r) return r;
     if (since && duration_parse_time(since, clock_unix_ns(), &since_ns) < 0)
         return args_error(&usage, "--since: '%s' is neither a duration nor a time", since);
-    Orlop__AuditListRequest q = ORLOP__AUDIT_LIST_REQUEST__INIT;
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    const Orlop__AuditList *list;
-    q.since_unix_ms = since_ns / 1000000;
+    Orlop__AuditList *list;
     r = client_open(cli, &c);
-    if (!r) r = client_call(c, ORLOP__PROBLEMS_METHOD__AUDIT_LIST, &q, &a, &list);
+    if (!r) r = fetch_records(c, since_ns / 1000000, &a, &list);
     if (r) return r;
     if (json)
-        return render_json(
+        r = render_json(
             render_json_list(list->n_records, (ProtobufCMessage *const *) list->records));
-    print_records(list);
-    return 0;
+    else
+        print_records(list);
+    mention_missing_records(list);
+    return r;
 }

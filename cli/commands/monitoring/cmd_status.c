@@ -73,6 +73,7 @@ static void print_pinned(const Orlop__ClusterStatus *st) {
                *s->tenant ? " of tenant " : "", render_printable(s->tenant),
                render_printable(s->node));
     }
+    if (st->pinned_omitted) printf("  and %u more\n", st->pinned_omitted);
 }
 
 static void print_problem(const Orlop__Problem *m) {

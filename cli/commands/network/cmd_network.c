@@ -7,6 +7,7 @@
 
 #include "cli/client/client.h"
 #include "cli/client/open.h"
+#include "cli/client/pools.h"
 #include "cli/client/state_version.h"
 #include "cli/commands/subcommand.h"
 #include "cli/compose/network_options.h"
@@ -33,6 +34,14 @@ static const struct usage rm_usage = {
     .summary = "Remove manually created networks. A network that an app uses cannot be removed.",
     .min = 1,
     .max = -1};
+static const struct usage pool_usage = {
+    .line = "network pool CIDR",
+    .summary =
+        "Enlarge the address pool of networks to CIDR, which must contain the current pool.\n"
+        "Containers cannot reach other hosts in the pool.",
+    .examples = "orlop network pool 10.64.0.0/10",
+    .min = 1,
+    .max = 1};
 static const struct usage prune_usage = {
     .line = "network prune [OPTIONS]",
     .summary = "Remove unused networks that were created manually or left behind by an app."};
@@ -304,12 +313,23 @@ static int network_prune(struct cli *cli, int argc, char **argv) {
     return prune(cli, &a);
 }
 
+static int network_pool(struct cli *cli, int argc, char **argv) {
+    auto_args struct args args = {0};
+    int r = args_parse(cli, &pool_usage, NULL, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    const struct pools_options pools = {.networks = args.operands[0]};
+    if (!*pools.networks) return args_error(&pool_usage, "CIDR must not be empty");
+    r = pools_check_options(&pools, &pool_usage);
+    return r ? r : pools_connect_and_set(cli, &pools);
+}
+
 static const struct cli_command verbs[] = {
     {"create", "create a network for apps to join", network_create},
     {"ls", "list the networks", network_ls},
     {"inspect", "show networks and their containers", network_inspect},
     {"rm", "remove manually created networks", network_rm},
     {"prune", "remove unused networks", network_prune},
+    {"pool", "enlarge the address pool of networks", network_pool},
     {0}};
 
 int cmd_network(struct cli *cli, int argc, char **argv) {

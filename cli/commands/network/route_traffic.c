@@ -215,5 +215,7 @@ int cmd_route_stats(struct cli *cli, int argc, char **argv) {
         r = render_json(render_json_list(list->n_routes, (ProtobufCMessage *const *) list->routes));
     else
         print_route_stats(list);
+    if (!r && list->truncated)
+        r = cli_fail(EXIT_FAILED, "more routes are not shown; select an app");
     return r ? r : report_unresponsive_nodes(list->missing_nodes, list->n_missing_nodes);
 }

@@ -9,7 +9,10 @@
 
 #include "cli/core/cli.h"
 
-enum { MACHINES_MAX = 9, MACHINES_SCHEDULERS = 3 /* the first ones */ };
+enum {
+    MACHINES_MAX = 64 /* the bits of a mask in ports.c */,
+    MACHINES_SCHEDULERS = 3 /* the first ones */
+};
 
 struct machine {
     unsigned number; /* from 1 */

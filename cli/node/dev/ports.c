@@ -26,7 +26,7 @@ struct port {
     struct list node;
     struct ports *ports;
     uint16_t number;
-    unsigned machines; /* bitmask of the machines that listen on it */
+    uint64_t machines; /* bitmask of the machines that listen on it */
     uv_tcp_t listeners[FAMILIES];
     unsigned open; /* listeners, including those being closed */
     bool is_gone;
@@ -120,8 +120,9 @@ static int socket_on_next_machine(struct port *port) {
     struct ports *p = port->ports;
     for (unsigned i = 0; i < p->n; i++) {
         unsigned k = p->turn++ % p->n;
-        int fd =
-            port->machines & 1U << k ? open_socket_in_machine(p, &p->machines[k], AF_INET) : -1;
+        int fd = port->machines & UINT64_C(1) << k
+                     ? open_socket_in_machine(p, &p->machines[k], AF_INET)
+                     : -1;
         if (fd >= 0) return fd;
     }
     return -ENOTCONN;
@@ -188,7 +189,7 @@ static void open_listeners(struct port *port) {
 
 struct seen {
     struct ports *ports;
-    unsigned bit;
+    uint64_t bit;
 };
 
 static void record_listening_port(void *ctx, uint16_t number) {
@@ -208,7 +209,7 @@ static void record_listening_port(void *ctx, uint16_t number) {
 }
 
 static void scan_machine(struct ports *p, unsigned k) {
-    struct seen s = {p, 1U << k};
+    struct seen s = {p, UINT64_C(1) << k};
     if (machine_get_init_pid(&p->machines[k]) <= 0) return;
     auto_fd int diag = open_socket_in_machine(p, &p->machines[k], AF_NETLINK);
     int r = diag < 0 ? diag : ports_for_each_listening(diag, AF_INET, record_listening_port, &s);

@@ -10,17 +10,18 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/codec/list_limit.h"
 #include "proto/model/method.h"
 #include "proto/model/state_version.h"
 #include "scheduler/api/scope.h"
 #include "scheduler/fanout/fanout.h"
 #include "scheduler/features/descriptors.h"
+#include "scheduler/problems/limits.h"
 #include "scheduler/problems/problems.h"
 #include "scheduler/raft/store.h"
 #include "scheduler/state/members.h"
 
-enum { LIST_BUDGET_BYTES = 1 << 20 };
-enum { USER_MAX = 160 }; /* with AUDIT_TARGET_MAX, a full log fits one response */
+enum { LIST_BUDGET_BYTES = 1 << 20, LIST_RECORDS_MAX = 10000, USER_MAX = 160 };
 
 struct auditor {
     Orlop__AuditRecord *record; /* of the request that is being handled */
@@ -160,26 +161,47 @@ static void propose_record_if_not_written(struct sched *s, const struct bus_stre
     mem_free(e.data.data);
 }
 
+static bool is_selected(const Orlop__AuditListRequest *q, const Orlop__AuditRecord *m) {
+    return m->time_unix_ms >= q->since_unix_ms &&
+           (!q->until_unix_ms || m->time_unix_ms <= q->until_unix_ms) &&
+           (!*q->tenant || str_eq(m->tenant, q->tenant));
+}
+
 static void list_records(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    const Orlop__AuditListRequest *r = (const void *) req;
+    const Orlop__AuditListRequest *q = (const void *) req;
     const struct audit_log *log = &s->problems->journal.audit;
     Orlop__AuditList m = ORLOP__AUDIT_LIST__INIT;
-    struct arena a;
-    arena_init(&a, LIST_BUDGET_BYTES);
-    m.records = audit_log_list(log, &a);
-    for (size_t i = 0; m.records && i < log->n; i++) {
-        Orlop__AuditRecord *one = m.records[i];
-        if (one->time_unix_ms >= r->since_unix_ms &&
-            (!*r->tenant || str_eq(one->tenant, r->tenant)))
-            m.records[m.n_records++] = one;
-    }
-    if (s->state.rules < RULES_AUDIT)
+    SCOPED_ARENA(a, LIST_BUDGET_BYTES);
+    if (s->state.rules < RULES_AUDIT) {
         bus_fail(stream, -ENOTSUP, "the audit log starts when all schedulers are upgraded");
-    else if (!m.records)
+        return;
+    }
+    if (!(m.records = audit_log_list(log, &a))) {
         bus_fail(stream, -ENOMEM, "out of memory");
-    else
-        bus_respond_pb(stream, &m.base);
-    arena_fini(&a);
+        return;
+    }
+
+    for (size_t i = 0; i < log->n; i++)
+        if (is_selected(q, m.records[i])) m.records[m.n_records++] = m.records[i];
+    if (m.n_records > LIST_RECORDS_MAX) m.omitted = (uint32_t) (m.n_records - LIST_RECORDS_MAX);
+    m.records += m.omitted;
+    m.n_records -= m.omitted;
+    LIST_TRUNCATE(&m, records, LIST_LAST);
+    if (log->dropped_ms >= q->since_unix_ms) m.dropped_until_unix_ms = log->dropped_ms;
+    bus_respond_pb(stream, &m.base);
+}
+
+/* Older records do not count, because new ones replace them. */
+static void check_record_limit(struct sched *s, const struct problem_sink *to) {
+    static const struct limit_def limit = {
+        "audit-records", "audit records of the last 30 days",
+        "export them regularly with `orlop audit --since TIME --format json`; at the limit, the "
+        "oldest records are dropped"};
+    const struct audit_log *log = &s->problems->journal.audit;
+    struct limit_usage usage = {log->n, AUDIT_RECORDS_MAX};
+    if (limit_is_near(usage))
+        usage.used = audit_log_count_since(log, to->now_ms - AUDIT_RETENTION_MS);
+    limit_check(to, &limit, usage);
 }
 
 static const struct method_binding methods[] = {
@@ -191,5 +213,6 @@ const struct feature audit_feature = {
     .methods = methods,
     .data_size = sizeof(struct auditor),
     .before_request = begin_record,
+    .cluster_problems = check_record_limit,
     .after_request = propose_record_if_not_written,
 };

@@ -3,6 +3,7 @@
 
 #include "list_images.h"
 #include "proto/base/clock.h"
+#include "proto/codec/list_limit.h"
 #include "scheduler/fanout/operation.h"
 #include "scheduler/features/backups/state/contents.h"
 #include "scheduler/features/backups/state/coverage.h"
@@ -14,7 +15,7 @@
 #include "scheduler/state/rows.h"
 
 enum {
-    LIST_ENTRIES_MAX = 2000,
+    LIST_ENTRIES_MAX = 16000,
     LIST_MOUNTS_MAX = 500,
     MEASURE_NODES = 16,
     MEASURE_MS = 10000,
@@ -28,6 +29,7 @@ struct data_listing {
     struct data_list data;
     Orlop__DataList response; /* starts with the entries of `data`, in their order */
     struct map requests;      /* node -> DataSizesRequest */
+    struct map saved;         /* contents_index_last_backup(), while the entries are described */
     size_t next_request;
     int64_t deadline_ms; /* 0: no node is asked */
     struct node_call *calls[MEASURE_NODES];
@@ -69,6 +71,14 @@ static void add_standby_copy(struct arena *a, const struct state *s, const Orlop
             PB_LIST_ADD(a, m, copies, backup_printf(a, "%s (standby)", row->node));
 }
 
+/* A volume without an app can be in a snapshot of any app. add_snapshots_of_unused_volumes() finds those. */
+static void add_snapshots_of_app(struct arena *a, const struct state *s, const Orlop__DataEntry *e,
+                                 Orlop__DataInfo *m) {
+    const Orlop__Snap *snap;
+    for (size_t i = 0; *e->app && (snap = snaps_next_of_app(s, e->app, &i));)
+        add_snapshot_count_and_copies(a, s, e, snap, m);
+}
+
 static Orlop__DataInfo *describe_entry(struct data_listing *x, const Orlop__DataEntry *e) {
     static char kinds[][12] = {[DATA_KIND(VOLUME)] = "volume",
                                [DATA_KIND(BIND)] = "bind",
@@ -76,7 +86,6 @@ static Orlop__DataInfo *describe_entry(struct data_listing *x, const Orlop__Data
                                [DATA_KIND(VM_DISK)] = "vm-disk"};
     const struct state *s = &x->op.sched->state;
     const bool for_tenant = tenant_of(x->request->app).set;
-    const Orlop__Snap *snap;
     char command[ERR_TEXT_MAX];
     struct arena *a = &x->op.arena;
     Orlop__DataInfo *m = pb_list_new(a, &orlop__data_info__descriptor);
@@ -90,15 +99,54 @@ static Orlop__DataInfo *describe_entry(struct data_listing *x, const Orlop__Data
     m->excluded = e->excluded;
     m->state = arena_strdup(a, entry_state(s, e));
     add_standby_copy(a, s, e, m);
-    for (size_t i = 0; (snap = snaps_next(s, &i));)
-        if (*e->app ? str_eq(snap->app, e->app) : tenant_same(snap->app, e->name))
-            add_snapshot_count_and_copies(a, s, e, snap, m);
-    const Orlop__BackupEntry *saved = contents_find_in_last_backup(s, e);
+    add_snapshots_of_app(a, s, e, m);
+    const Orlop__BackupEntry *saved = contents_find_in_index(&x->saved, e);
     m->backup_known = saved || *e->excluded || (contents_are_known(s) && !data_is_loss(e));
-    if (saved) m->backup = saved->backup;
-    if (saved) m->backup_unix_ms = saved->time_unix_ms;
-    if (contents_restore_command(s, e, command)) m->restore = arena_strdup(a, command);
+    if (!saved) return m;
+
+    m->backup = saved->backup;
+    m->backup_unix_ms = saved->time_unix_ms;
+    contents_format_restore_command(s, e, saved, command);
+    m->restore = arena_strdup(a, command);
     return m;
+}
+
+/* One of the entries that have the same volume, on different nodes. */
+struct unused_volume {
+    struct unused_volume *next;
+    const Orlop__DataEntry *entry;
+    Orlop__DataInfo *info;
+    const Orlop__Snap *counted; /* the last snapshot that was examined for it */
+};
+
+static int index_unused_volumes(struct data_listing *x, struct map *ret) {
+    for (size_t i = 0; i < x->data.n; i++) {
+        const Orlop__DataEntry *e = x->data.v[i];
+        if (*e->app) continue;
+        struct unused_volume *v = arena_alloc(&x->op.arena, sizeof *v);
+        if (!v) return -ENOMEM;
+        *v = (struct unused_volume){map_get(ret, e->name), e, x->response.entries[i], NULL};
+        if (map_set(ret, e->name, v) < 0) return -ENOMEM;
+    }
+    return 0;
+}
+
+/* Visits the snapshots once for all such volumes. */
+static int add_snapshots_of_unused_volumes(struct data_listing *x) {
+    const struct state *s = &x->op.sched->state;
+    const Orlop__Snap *snap;
+    struct map volumes = {0};
+    const int r = index_unused_volumes(x, &volumes);
+    for (size_t i = 0; !r && map_len(&volumes) && (snap = snaps_next(s, &i));)
+        for (size_t k = 0; k < snap->n_parts; k++)
+            for (struct unused_volume *v = map_get(&volumes, snap->parts[k]->place->volume); v;
+                 v = v->next) {
+                if (v->counted == snap) continue;
+                add_snapshot_count_and_copies(&x->op.arena, s, v->entry, snap, v->info);
+                v->counted = snap;
+            }
+    map_fini(&volumes);
+    return r;
 }
 
 /* Volumes whose node is gone have no entry that could name their standby. */
@@ -262,6 +310,7 @@ static int send_listing(struct operation *op) {
     if (data_list_add_images(op->sched, x->request, max_entries, &op->arena, &x->response) < 0 ||
         op->arena.exhausted)
         return err_say(&op->err, -ENOMEM, "out of memory");
+    LIST_TRUNCATE(&x->response, entries, LIST_FIRST);
     bus_respond_pb(op->client, &x->response.base);
     return OP_DONE;
 }
@@ -283,10 +332,12 @@ static int start_listing(struct operation *op) {
     if (x->data.n > LIST_ENTRIES_MAX)
         x->response.omitted = (uint32_t) (x->data.n - LIST_ENTRIES_MAX);
     x->data.n -= x->response.omitted;
+    if (!r) r = contents_index_last_backup(&op->sched->state, &x->saved);
     for (size_t i = 0; !r && i < x->data.n; i++) {
         PB_LIST_ADD(&op->arena, &x->response, entries, describe_entry(x, x->data.v[i]));
         r = add_entry_to_size_request(x, x->data.v[i]);
     }
+    if (!r && !op->arena.exhausted) r = add_snapshots_of_unused_volumes(x);
     add_standby_only_volumes(x);
     add_paused_sandboxes(x);
     if (r < 0 || op->arena.exhausted) return err_say(&op->err, -ENOMEM, "out of memory");
@@ -305,6 +356,7 @@ static void finish_listing(struct operation *op) {
     if (x->deadline_ms) leader->n_measuring--;
     node_calls_cancel(x->calls, MEASURE_NODES);
     map_fini(&x->requests);
+    map_fini(&x->saved);
     data_list_fini(&x->data);
 }
 

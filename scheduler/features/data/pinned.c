@@ -72,6 +72,8 @@ int pinned_list_in_cluster_status(const struct sched *s, const char *tenant, str
             const struct task *t = find_pinning_task(value);
             if (t && out->n_pinned < PINNED_LISTED_MAX)
                 PB_LIST_ADD(a, out, pinned, describe_pinned_service(t, a));
+            else if (t)
+                out->pinned_omitted++;
         }
     }
     return a->exhausted ? -ENOMEM : 0;

@@ -7,6 +7,7 @@
 #include "scheduler/api/why.h"
 #include "scheduler/features/descriptors.h"
 #include "scheduler/problems/derive.h"
+#include "scheduler/problems/limits.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/rules.h"
 #include "state/acme_settings.h"
@@ -142,6 +143,28 @@ static void report_proxy_problems(struct sched *s, const struct problem_sink *to
     arena_fini(&d.arena);
 }
 
+static void check_route_limit(const struct state *s, const struct problem_sink *to) {
+    static const struct limit_def limit = {"routes", "routes",
+                                           "remove routes, or merge hosts into a wildcard host"};
+    size_t all = 0, of_tenants = 0;
+    void *value;
+    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
+        const struct app *a = value;
+        for (size_t k = 0; a->spec->has_routes && !a->removing && k < a->spec->app->n_services;
+             k++) {
+            const size_t n = a->spec->app->services[k]->n_routes;
+            all += n;
+            if (a->owner.set) of_tenants += n;
+        }
+    }
+    limit_check_shared(to, &limit, (struct limit_usage){all, routes_max(s)}, of_tenants);
+}
+
+static void report_cluster_problems(struct sched *s, const struct problem_sink *to) {
+    report_proxy_problems(s, to);
+    check_route_limit(&s->state, to);
+}
+
 static const struct method_binding methods[] = {
     {ORLOP__METHOD__ROUTE_SET, .handler = api__route_set},
     {ORLOP__METHOD__ROUTE_LIST, .handler = api__route_list},
@@ -155,7 +178,7 @@ const struct feature ingress_feature = {
     .tick = tick_ingress,
     .service_progress = add_route_status_notes,
     .app_problems = report_app_route_problems,
-    .cluster_problems = report_proxy_problems,
+    .cluster_problems = report_cluster_problems,
     .why_service = explain_routes,
     .view_version = view_proxy_version,
     .view_node = view_proxy,

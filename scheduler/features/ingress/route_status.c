@@ -7,6 +7,7 @@
 #include "certificate_status.h"
 #include "forward_auth.h"
 #include "proto/base/mem.h"
+#include "proto/codec/list_limit.h"
 #include "proto/identity/cert.h"
 #include "proto/identity/route_cert.h"
 #include "proto/model/setting_versions.h"
@@ -300,10 +301,12 @@ void api__route_list(struct sched *s, struct bus_stream *stream, const ProtobufC
     describe_init(&l.d, s);
     l.m.routes = arena_alloc(&l.d.arena, ROUTES_MAX * sizeof *l.m.routes);
     if (l.m.routes && !routes_each(&s->state, list_route, &l) &&
-        (tenant_of(r->app).set || list_proxies(&l.d, &l.m)))
+        (tenant_of(r->app).set || list_proxies(&l.d, &l.m))) {
+        LIST_TRUNCATE(&l.m, routes, LIST_FIRST);
         bus_respond_pb(stream, &l.m.base);
-    else
+    } else {
         bus_fail(stream, -ENOMEM, "out of memory");
+    }
     arena_fini(&l.d.arena);
 }
 

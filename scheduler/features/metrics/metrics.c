@@ -108,7 +108,8 @@ static void add_problems(struct gather *g, const char *tenant) {
     for (const Orlop__Problem *m; (m = problems_next(g->sched, &at));) {
         if (*tenant && !str_eq(tenant, m->tenant)) continue;
         v = ADD_ROW(g, METRICS_OF_PROBLEMS, "code", m->code, "severity", m->severity, "tenant",
-                    m->tenant, "app", m->app, "service", m->service, "node", m->node);
+                    m->tenant, "app", m->app, "service", m->service, "node", m->node, "limit",
+                    m->limit);
         if (!v) return;
         *v = m->since_unix_ms / 1000;
         all++;

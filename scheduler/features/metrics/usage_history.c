@@ -60,19 +60,20 @@ static bool node_is_visible(const struct state *s, const char *node, const char 
 
 /* A node's history includes tasks that have left it, so forged series cannot be detected. To keep
  * an untrusted node from filling the response, it may add one series per task, plus a margin. */
-static size_t series_limit_for(const struct sched *s, const char *node, size_t before) {
+static size_t series_limit_for(const struct sched *s, const char *node, const struct series *sums) {
     const struct node *n = state_node(&s->state, node);
-    size_t limit = before + SERIES_MAX / 8;
-    if (forward_is_scheduler_node(s, node)) return SERIES_MAX;
+    const size_t max = series_max_for(sums->points);
+    size_t limit = sums->answer.n_series + max / 8;
+    if (forward_is_scheduler_node(s, node)) return max;
     if (n)
         list_each (it, &n->tasks) limit++;
-    return limit < SERIES_MAX ? limit : SERIES_MAX;
+    return limit < max ? limit : max;
 }
 
 static void on_node_history(struct gather *g, const char *node, const void *message) {
     struct history_call *h = g->ctx;
     const Orlop__UsageHistoryAnswer *m = message;
-    h->sums.most = series_limit_for(g->sched, node, h->sums.answer.n_series);
+    h->sums.most = series_limit_for(g->sched, node, &h->sums);
     if (m && m->n_series <= SERIES_MAX && series_merge(&h->sums, m, node)) return;
     if (h->n_silent < HISTORY_SILENT_MAX &&
         node_is_visible(&g->sched->state, node, h->request->app))
@@ -124,6 +125,7 @@ void api__usage_history(struct sched *s, struct bus_stream *stream, const Protob
     if (!g) return;
     struct history_call *h = g->ctx;
     pb_forget_unknown(&q.base);
+    q.max_series = SERIES_MAX;
     h->request = arena_copy(&g->arena, &q.base);
     if (h->request)
         init_sums(g);

@@ -99,8 +99,7 @@ static bool is_active(const struct node *n) {
 
 /* A drained node may be switched off, so its snapshots need a copy. NULL: M needs none, or no node can take it. */
 static const struct node *pick_drain_copy_node(const struct state *s, const Orlop__Snap *m) {
-    const struct node *holder = m->of_sandbox ? snap_live_node_with_all_parts(s, m) : NULL,
-                      *target = NULL;
+    const struct node *holder = snap_live_node_with_all_parts(s, m), *target = NULL;
     void *value;
     if (!holder || holder->mode != ORLOP__NODE_MODE__NODE_DRAINING) return NULL;
     for (size_t i = 0; map_next(&s->nodes, &i, NULL, &value);) {
@@ -115,7 +114,7 @@ static const struct node *pick_drain_copy_node(const struct state *s, const Orlo
 uint32_t sandbox_driver_count_drain_copies(const struct sched *s, const struct node *n) {
     const Orlop__Snap *m;
     uint32_t pending = 0;
-    for (size_t i = 0; (m = snaps_next(&s->state, &i));)
+    for (size_t i = 0; (m = snaps_next_in(&s->state, SNAPS_OF_SANDBOXES, &i));)
         pending += pick_drain_copy_node(&s->state, m) && snap_is_on(&s->state, m, n->name);
     return pending;
 }
@@ -125,9 +124,9 @@ static void prune_and_evacuate_snapshots(struct sandbox_driver *d) {
     const struct state *s = &d->sched->state;
     const Orlop__Snap *m;
     unsigned copying = 0;
-    for (size_t i = 0; (m = snaps_next(s, &i));) {
+    for (size_t i = 0; (m = snaps_next_in(s, SNAPS_OF_SANDBOXES, &i));) {
         const struct node *target = copying < COPIES_AT_ONCE ? pick_drain_copy_node(s, m) : NULL;
-        if (m->of_sandbox && !sandbox_snapshot_is_owned(s, m)) {
+        if (!sandbox_snapshot_is_owned(s, m)) {
             temporary_propose_snapshot_removal(d->sched, m);
         } else if (target) {
             (void) replication_start_if_needed(snapshots_of(d->sched), m, target->name);

@@ -58,8 +58,8 @@ static bool respond_if_recorded(struct sched *s, struct bus_stream *stream, cons
                                 uint64_t id) {
     const Orlop__Snap *m;
     char key[TENANT_FULL_MAX];
-    for (size_t i = 0; (m = snaps_next(&s->state, &i));)
-        if (m->id == id && str_eq(m->app, app)) break;
+    for (size_t i = 0; (m = snaps_next_of_app(&s->state, app, &i));)
+        if (m->id == id) break;
     return m && (!stream ||
                  import_respond_with_snapshot(s, stream, tenant_beside(app, m->name, key), id));
 }

@@ -10,6 +10,7 @@
 #include "scheduler/api/blocker.h"
 #include "scheduler/api/why.h"
 #include "scheduler/features/snapshots/state/swaps.h"
+#include "scheduler/problems/limits.h"
 #include "snap_gc.h"
 #include "snap_health.h"
 #include "snap_schedule.h"
@@ -93,6 +94,23 @@ static void explain_swap(struct why *w, const struct app *a) {
                    app, snaps_swap_kind_name(swap), app);
 }
 
+static void check_snapshot_limits(const struct state *s, const struct problem_sink *to) {
+    static const char remedy[] = "lower `keep` in `x-orlop.snapshot`, or use `orlop snapshot rm`";
+    static const struct limit_def count = {"snapshots", "snapshots", remedy};
+    static const struct limit_def size = {"snapshot-metadata", "KiB of snapshot metadata", remedy};
+    const struct snaps_uses u = snaps_sum_usage(s, "");
+
+    limit_check_shared(to, &count, (struct limit_usage){u.all.snaps, snaps_max(s)},
+                       u.tenants.snaps);
+    limit_check_shared(to, &size, (struct limit_usage){u.all.state_bytes >> 10, SNAPS_BYTES >> 10},
+                       u.tenants.state_bytes >> 10);
+}
+
+static void report_cluster_problems(struct sched *s, const struct problem_sink *to) {
+    removed_report_save_failures(s, to);
+    check_snapshot_limits(&s->state, to);
+}
+
 static const struct method_binding methods[] = {
     {ORLOP__SNAPSHOT_METHOD__SNAPSHOT_CREATE, .handler = api__snapshot_create},
     {ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST, .handler = api__snapshot_list},
@@ -119,7 +137,7 @@ const struct feature snapshots_feature = {
     .rewrite_app = clone_app_again,
     .app_blocker = describe_swap_blocker,
     .unsaved_blocker = removed_describe_save_failure,
-    .cluster_problems = removed_report_save_failures,
+    .cluster_problems = report_cluster_problems,
     .drain_hint = append_move_hint,
     .service_status = snap_health_note_bad_copy_target,
     .app_problems = snap_health_problems,

@@ -5,6 +5,7 @@
 
 #include "api.h"
 #include "path_check.h"
+#include "proto/codec/list_limit.h"
 #include "proto/model/revision.h"
 #include "proto/model/state_version.h"
 #include "proto/validate/check.h"
@@ -68,10 +69,12 @@ void api__snapshot_list(struct sched *s, struct bus_stream *stream, const Protob
         PB_LIST_ADD(&a, &answer, snapshots, info);
     }
     if (a.exhausted) err_say(&why, -ENOMEM, "out of memory");
-    if (why.code)
+    if (why.code) {
         bus_fail(stream, why.code, "%s", why.text);
-    else
-        bus_respond_pb(stream, &answer.base);
+        return;
+    }
+    LIST_TRUNCATE(&answer, snapshots, LIST_LAST);
+    bus_respond_pb(stream, &answer.base);
 }
 
 void api__snapshot_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {

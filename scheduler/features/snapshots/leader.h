@@ -15,6 +15,7 @@ struct snapshots {
     struct map sweeps;    /* node -> garbage collection state: snap_gc.c */
     uint64_t swept_for;   /* the leadership or restore for which all nodes were marked */
     struct map copies;    /* by snapshot and destination: replication.c */
+    size_t copy_scan_at;  /* where in the snapshot table the search for due copies continues */
     struct map tried;     /* attempts by app and schedule: snap_schedule.c */
     struct map temporary; /* snapshot -> the deadline for its next use: temporary.c */
     struct map removals;  /* by app: removed.c */

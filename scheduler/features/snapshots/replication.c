@@ -20,6 +20,7 @@
 #include "snap_gc.h"
 #include "tree_transfer.h"
 
+enum { COPY_SCAN_MAX = 4096 };
 enum { COPY_AGAIN_MS = 60000, COPY_AGAIN_MAX_MS = 3600000, COPY_NAME_MAX = 2 * TENANT_FULL_MAX };
 
 /* A copy of one snapshot to one target that is running, or waiting for a retry. */
@@ -310,6 +311,25 @@ static size_t add_to_app_copy_count(struct map *apps, const char *app, size_t mo
     return n;
 }
 
+/* Examines up to COPY_SCAN_MAX snapshots, so that a tick is short however many there are. The search stays on one part
+ * of the table for as long as that has copies to start. */
+static void start_due_copies(struct snapshots *x, struct map *apps, size_t busy) {
+    const size_t busy_before = busy;
+    const Orlop__Snap *m = NULL;
+    size_t at = x->copy_scan_at;
+    if (busy >= REPLICATION_AT_ONCE) return;
+
+    for (size_t n = 0; n < COPY_SCAN_MAX && busy < REPLICATION_AT_ONCE; n++) {
+        if (!(m = snaps_next(&x->sched->state, &at))) break;
+        size_t own = add_to_app_copy_count(apps, m->app, 0);
+        if (own >= REPLICATION_AT_ONCE) continue;
+        size_t begun = start_policy_copies(x, m, REPLICATION_AT_ONCE - (own > busy ? own : busy));
+        add_to_app_copy_count(apps, m->app, begun);
+        busy += begun;
+    }
+    if (busy == busy_before) x->copy_scan_at = m ? at : 0;
+}
+
 void replication_tick(struct snapshots *x, int64_t mono_ms) {
     const Orlop__Snap *m;
     struct map apps = {0};
@@ -327,13 +347,7 @@ void replication_tick(struct snapshots *x, int64_t mono_ms) {
             add_to_app_copy_count(&apps, m->app, 1);
         }
     }
-    for (size_t i = 0; busy < REPLICATION_AT_ONCE && (m = snaps_next(&x->sched->state, &i));) {
-        size_t own = add_to_app_copy_count(&apps, m->app, 0);
-        if (own >= REPLICATION_AT_ONCE) continue;
-        size_t begun = start_policy_copies(x, m, REPLICATION_AT_ONCE - (own > busy ? own : busy));
-        add_to_app_copy_count(&apps, m->app, begun);
-        busy += begun;
-    }
+    start_due_copies(x, &apps, busy);
     map_fini(&apps);
 }
 

@@ -27,9 +27,8 @@ static bool is_from_replaced_schedule(const Orlop__Snap *old, const Orlop__App *
 
 static bool is_in_series(const Orlop__Snap *old, const Orlop__EntrySnapAdd *e,
                          const char *schedule) {
-    return *old->schedule && str_eq(old->app, e->snap->app) &&
-           (str_eq(old->schedule, schedule) ||
-            is_from_replaced_schedule(old, e->manifest, schedule));
+    return *old->schedule && (str_eq(old->schedule, schedule) ||
+                              is_from_replaced_schedule(old, e->manifest, schedule));
 }
 
 /* What the time from OLD to the next snapshot, at NEXT_MS, adds to its age. *RET_GAP: a scheduled moment in between
@@ -80,7 +79,7 @@ int retention_choose_expired(const struct state *s, const Orlop__SnapshotPolicy 
     const Orlop__Snap *old;
     size_t n = 0;
     if (!series) return -ENOMEM;
-    for (size_t i = 0; (old = snaps_next(s, &i));)
+    for (size_t i = 0; (old = snaps_next_of_app(s, e->snap->app, &i));)
         if (is_in_series(old, e, policy->schedule)) series[n++] = old;
     e->expired_ids = arena_alloc(a, (n + 1) * sizeof *e->expired_ids);
     if (!e->expired_ids) return -ENOMEM;

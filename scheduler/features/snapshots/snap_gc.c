@@ -2,11 +2,13 @@
 #include "snap_gc.h"
 
 #include <errno.h>
+#include <openssl/crypto.h>
 #include <stdio.h>
 
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/codec/list_limit.h"
 #include "scheduler/fanout/node_call.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/features/snapshots/state/snaps.h"
@@ -16,9 +18,17 @@
 
 enum { SWEEP_BUSY_MS = 2000, SWEEP_FAILED_MS = 600000 };
 
-/* Stores are batched up to this size. A larger one is sent alone, which works because a tenant's
- * quota (state/snaps.h) fits in one message. */
-enum { SWEEP_REQUEST_BYTES = BUS_FRAME_MAX / 2, SWEEP_ANSWER_BYTES = 1 << 20 };
+/* A node reads every tree that it keeps, so after a long sweep it rests this many times as long. */
+enum { SWEEP_LONG_MS = 10000, SWEEP_REST_FACTOR = 4 };
+
+/* Stores are batched up to SWEEP_REQUEST_BYTES. A larger one is sent alone, and above SWEEP_TEXT_BYTES with binary
+ * digests. */
+enum {
+    SWEEP_REQUEST_BYTES = BUS_FRAME_MAX / 2,
+    SWEEP_TEXT_BYTES = LIST_LIMIT_BYTES,
+    SWEEP_ANSWER_BYTES = 1 << 20,
+    TREE_DIGEST_BYTES = SNAPS_DIGEST_MAX / 2,
+};
 
 /* Each tenant has its own store on a node, so its activity cannot block garbage collection for
  * other tenants. */
@@ -34,9 +44,9 @@ struct node_sweep {
     size_t holds; /* of all stores */
     struct node_call *call;
     bool due;
-    bool goes_on; /* the sweep needs another request */
-    int64_t not_before_ms;
-    struct map stores; /* tenant -> struct store_sweep */
+    bool goes_on;                   /* the sweep needs another request */
+    int64_t sent_ms, not_before_ms; /* monotonic */
+    struct map stores;              /* tenant -> struct store_sweep */
     char node[];
 };
 
@@ -198,8 +208,14 @@ static void on_sweep_response(void *ctx, struct node_call *call, const void *mes
 }
 
 static void on_swept(void *ctx, const struct node_call *call, const struct err *err) {
+    struct node_sweep *w = ctx;
+    const int64_t now_ms = clock_mono_ms(), took_ms = now_ms - w->sent_ms;
     (void) call;
-    if (err->code && err->code != -ENOSYS) schedule_retry(ctx, err->code);
+    if (err->code && err->code != -ENOSYS) schedule_retry(w, err->code);
+
+    const int64_t rested_ms = now_ms + SWEEP_REST_FACTOR * took_ms;
+    if (took_ms >= SWEEP_LONG_MS && !w->goes_on && rested_ms > w->not_before_ms)
+        w->not_before_ms = rested_ms;
 }
 
 static void skip_held_stores(struct roots *o, struct node_sweep *w) {
@@ -238,6 +254,29 @@ static int select_stores_for_request(struct roots *o, struct node_sweep *w) {
     return o->arena.exhausted ? -ENOMEM : 0;
 }
 
+/* Moves the request's only store to `large_store` if it does not fit as text. */
+static int pack_large_store(struct roots *o) {
+    Orlop__NodeSweepRequest *q = &o->request;
+    if (q->n_stores != 1 ||
+        protobuf_c_message_get_packed_size(&q->stores[0]->base) <= SWEEP_TEXT_BYTES)
+        return 0;
+
+    const Orlop__NodeSweepRequest__Of *of = q->stores[0];
+    uint8_t *digests = arena_alloc(&o->arena, of->n_trees * TREE_DIGEST_BYTES);
+    q->large_store = pb_list_new(&o->arena, &orlop__node_sweep_request__large_store__descriptor);
+    if (!digests || !q->large_store) return -ENOMEM;
+    for (size_t i = 0; i < of->n_trees; i++)
+        if (!OPENSSL_hexstr2buf_ex(digests + i * TREE_DIGEST_BYTES, TREE_DIGEST_BYTES, NULL,
+                                   of->trees[i], '\0'))
+            return -EINVAL;
+
+    q->large_store->tenant = of->tenant;
+    q->large_store->trees = (ProtobufCBinaryData){of->n_trees * TREE_DIGEST_BYTES, digests};
+    q->n_stores = 0;
+    PB_LIST_ADD_WORD(&o->arena, q, busy, of->tenant);
+    return o->arena.exhausted ? -ENOMEM : 0;
+}
+
 static void send_sweep_request(struct snapshots *x, struct node_sweep *w) {
     static const struct node_call_ops ops = {.type = &orlop__node_sweep_answer__descriptor,
                                              .decode_bytes = SWEEP_ANSWER_BYTES,
@@ -249,6 +288,8 @@ static void send_sweep_request(struct snapshots *x, struct node_sweep *w) {
     skip_held_stores(&o, w);
     int r = find_roots(&o, &x->sched->state, w->node);
     if (!r) r = select_stores_for_request(&o, w);
+    if (!r) r = pack_large_store(&o);
+    w->sent_ms = clock_mono_ms();
     if (!r)
         r = node_call_start(x->sched, w->node, ORLOP__SNAPSHOT_METHOD__NODE_SWEEP, &o.request.base,
                             &ops, w, &w->call);
@@ -278,10 +319,11 @@ void snap_gc_tick(struct snapshots *x) {
         struct node_sweep *w = value;
         struct bus_conn *conn = agents_conn(x->sched->agents, w->node);
         bool is_due = (w->due || w->goes_on) && state_node(&x->sched->state, w->node);
-        if (w->call || (w->holds && !is_due)) continue;
+        const bool rests = clock_mono_ms() < w->not_before_ms;
+        if (w->call || rests || (w->holds && !is_due)) continue;
         if (!is_due)
             free_node_sweep(map_del(&x->sweeps, w->node));
-        else if (conn && clock_mono_ms() >= w->not_before_ms && begun++ < SNAP_GC_A_SECOND)
+        else if (conn && begun++ < SNAP_GC_A_SECOND)
             send_sweep_request(x, w);
     }
 }

@@ -21,8 +21,8 @@ struct history {
 
 static int list_app_snapshots(const struct app *a, struct history *ret) {
     const Orlop__Snap *m;
-    for (size_t i = 0; (m = snaps_next(a->state, &i));) {
-        if (m->imported || !str_eq(m->app, a->name)) continue;
+    for (size_t i = 0; (m = snaps_next_of_app(a->state, a->name, &i));) {
+        if (m->imported) continue;
         if (array_grow(&ret->v, &ret->cap, ret->n + 1) < 0) return -ENOMEM;
         ret->v[ret->n++] = m;
     }

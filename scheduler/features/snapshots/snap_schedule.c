@@ -54,8 +54,8 @@ static const char *schedule_of(const Orlop__Service *def) {
 static const Orlop__Snap *last_scheduled_snapshot(const struct state *s, const char *app,
                                                   const char *schedule) {
     const Orlop__Snap *m, *last = NULL;
-    for (size_t i = 0; (m = snaps_next(s, &i));)
-        if (str_eq(m->schedule, schedule) && str_eq(m->app, app)) last = m;
+    for (size_t i = 0; (m = snaps_next_of_app(s, app, &i));)
+        if (str_eq(m->schedule, schedule)) last = m;
     return last;
 }
 

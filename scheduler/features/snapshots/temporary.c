@@ -32,8 +32,7 @@ void temporary_tick(struct snapshots *x, int64_t mono_ms) {
     /* A follower forgets all deadlines, because it does not see the renewals. */
     for (size_t i = 0; map_next(&x->temporary, &i, &key, NULL);)
         if (!s->ready || !snaps_find(&s->state, key)) mem_free(map_del(&x->temporary, key));
-    for (size_t i = 0; s->ready && (m = snaps_next(&s->state, &i));) {
-        if (!snap_is_temporary(m->name)) continue;
+    for (size_t i = 0; s->ready && (m = snaps_next_in(&s->state, SNAPS_TEMPORARY, &i));) {
         key = tenant_beside(m->app, m->name, buf);
         int64_t *deadline_ms = map_get(&x->temporary, key);
         if (!deadline_ms) {

@@ -6,11 +6,13 @@
 #include "poller.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/codec/list_limit.h"
 #include "proto/model/state_version.h"
 #include "proto/platform/os.h"
 #include "proto/validate/source_settings.h"
 #include "scheduler/api/write.h"
 #include "scheduler/features/descriptors.h"
+#include "scheduler/problems/limits.h"
 #include "scheduler/problems/problems.h"
 #include "scheduler/state/rows.h"
 #include "state/sources.h"
@@ -52,6 +54,7 @@ static void source_list(struct sched *s, struct bus_stream *stream, const Protob
         poller_describe(s, m, &rows[n].last, &rows[n].info);
         infos[list.n_sources++] = &rows[n].info;
     }
+    LIST_TRUNCATE(&list, sources, LIST_FIRST);
     if (rows)
         bus_respond_pb(stream, &list.base);
     else
@@ -210,8 +213,12 @@ static void report_source_problems(struct sched *s, const struct problem_sink *t
 }
 
 static void report_all_source_problems(struct sched *s, const struct problem_sink *to) {
+    static const struct limit_def limit = {"sources", "Git sources",
+                                           "remove unused ones with `orlop source rm`"};
     const Orlop__StoredSource *m;
     for (size_t i = 0; (m = rows_next(&s->state.sources, &i));) report_source_problems(s, to, m);
+    limit_check(to, &limit,
+                (struct limit_usage){map_len(&s->state.sources), sources_max(&s->state)});
 }
 
 static const struct method_binding methods[] = {

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "job.h"
 #include "proto/base/clock.h"
@@ -19,7 +20,8 @@
 #include "state/sources.h"
 
 enum {
-    POLLS_MAX = 8,
+    POLLS_MIN = 8,
+    SOURCES_PER_POLL = 64, /* a poll of one second then fits the default interval */
     DEPLOYMENTS_MAX = 2,
     SYNCS_MAX = 16,         /* waiting clients of one source */
     TRIGGER_PAUSE_MS = 250, /* between the polls of a source, however many webhooks arrive */
@@ -372,6 +374,7 @@ static void drop_all_watches(struct poller *p) {
     for (size_t i = 0; map_next(&p->watches, &i, NULL, &w);)
         drop_watch(w, -EAGAIN, "the leader has changed; retry");
     map_fini(&p->watches);
+    p->synced_idx = 0;
     timer_stop(&p->soon);
 }
 
@@ -384,6 +387,8 @@ static void sync_watches(struct sched *s) {
         drop_all_watches(p);
         p->may_deploy = false;
     }
+    if (p->synced_idx && p->synced_idx == s->state.applied_idx) return;
+    p->synced_idx = s->state.applied_idx;
     p->started_idx = s->started_idx;
     for (size_t i = 0; map_next(&p->watches, &i, &app, &value);) {
         m = sources_find(&s->state, app);
@@ -429,10 +434,11 @@ static void start_due_jobs(void *ctx) {
         return;
     }
     sync_watches(s);
+    const size_t polls_max = MAX(POLLS_MIN, map_len(&p->watches) / SOURCES_PER_POLL);
     while (p->may_deploy && (w = longest_waiting_watch(p, QUEUED, DEPLOYING, &busy)) &&
            busy < DEPLOYMENTS_MAX)
         start_job(w, DEPLOYING);
-    while ((w = longest_waiting_watch(p, IDLE, POLLING, &busy)) && busy < POLLS_MAX) {
+    while ((w = longest_waiting_watch(p, IDLE, POLLING, &busy)) && busy < polls_max) {
         const int64_t wait_ms = next_poll_ms(w) - clock_mono_ms();
         if (wait_ms > 0) {
             schedule_due_jobs(s, wait_ms);

@@ -9,6 +9,7 @@
 struct poller {
     struct map watches;   /* by app */
     uint64_t started_idx; /* of the leadership that they belong to */
+    uint64_t synced_idx;  /* the log index that WATCHES reflects; 0: none */
     bool may_deploy;
     struct timer soon;
 };

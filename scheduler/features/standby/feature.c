@@ -8,6 +8,8 @@
 #include "scheduler/api/write.h"
 #include "scheduler/features/snapshots/api.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
+#include "scheduler/features/snapshots/state/snaps.h"
+#include "scheduler/problems/limits.h"
 
 struct requested_failover {
     struct standby standby;
@@ -130,6 +132,18 @@ static const struct method_binding standby_methods[] = {
     {0},
 };
 
+static void check_standby_limit(struct sched *s, const struct problem_sink *to) {
+    static const struct limit_def limit = {"standbys", "standbys",
+                                           "remove `x-orlop.standby` where backups are enough"};
+    const Orlop__Standby *m;
+    size_t of_tenants = 0;
+    for (size_t i = 0; (m = snaps_next_standby(&s->state, &i));)
+        of_tenants += tenant_of(m->app).set;
+    limit_check_shared(to, &limit,
+                       (struct limit_usage){snaps_count_standbys(&s->state), STANDBYS_MAX},
+                       of_tenants);
+}
+
 const struct feature standby_feature = {
     .methods = standby_methods,
     .data_size = sizeof(struct standby_leader),
@@ -137,6 +151,7 @@ const struct feature standby_feature = {
     .tick = standby_tick,
     .service_status = standby_service_status,
     .cluster_status = standby_cluster_status,
+    .cluster_problems = check_standby_limit,
     .app_problems = standby_problems,
     .drain_hint = standby_drain_hint,
 };

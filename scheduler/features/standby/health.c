@@ -276,7 +276,7 @@ int standby_problems(const struct problem_sink *to, const struct app *a,
     for (size_t i = 0; facts->sched && standby_next(a, &i, &b);)
         if (b.primary || b.row) report_standby_problems(to, facts->sched, &b);
     const Orlop__Snap *m;
-    for (size_t i = 0; (m = snaps_next_salvaged(a->state, &i));)
+    for (size_t i = 0; (m = snaps_next_in(a->state, SNAPS_SALVAGED, &i));)
         if (str_eq(m->app, a->name)) report_salvaged_writes(to, a, m);
     return 0;
 }

@@ -12,6 +12,7 @@
 #include "scheduler/api/scope.h"
 #include "scheduler/features/descriptors.h"
 #include "scheduler/features/tenants/state/quota.h"
+#include "scheduler/problems/limits.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/identities.h"
 #include "scheduler/state/rules.h"
@@ -183,6 +184,12 @@ static const struct method_binding methods[] = {
     {0},
 };
 
+static void check_tenant_limit(struct sched *s, const struct problem_sink *to) {
+    static const struct limit_def limit = {"tenants", "tenants",
+                                           "remove unused ones with `orlop tenant rm`"};
+    limit_check(to, &limit, (struct limit_usage){map_len(&s->state.tenants), TENANTS_MAX});
+}
+
 const struct feature tenants_feature = {
     .methods = methods,
     .data_size = sizeof(struct map), /* request_limit.c */
@@ -191,5 +198,6 @@ const struct feature tenants_feature = {
     .admit_request = admit_request,
     .admit_images = admit_images,
     .prepare_app = prepare_app,
+    .cluster_problems = check_tenant_limit,
     .view_task = add_tenant_limits_to_task,
 };

@@ -5,7 +5,7 @@
 #include "proto/base/mem.h"
 #include "scheduler/features/ingress/state/ingress_config.h"
 
-enum { REPORT_BYTES = 4 << 20, REPORT_TIMEOUT_MS = 10000 };
+enum { REPORT_BYTES = 16 << 20, REPORT_TIMEOUT_MS = 10000 };
 
 static void on_report(void *ctx, struct node_call *call, const void *message) {
     struct proxy_report *n = ctx;

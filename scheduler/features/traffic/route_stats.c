@@ -17,7 +17,9 @@ struct route_sum {
     Orlop__RouteStats out;
     struct request_counts total;
     struct revision_counts revisions[REQUEST_REVISIONS];
-    uint64_t requests[REQUEST_STEPS], errors[REQUEST_STEPS], latency_ms[REQUEST_STEPS];
+    struct { /* allocated only for a request with a history */
+        uint64_t requests[REQUEST_STEPS], errors[REQUEST_STEPS], latency_ms[REQUEST_STEPS];
+    } steps[];
 };
 
 struct stats_call {
@@ -27,16 +29,29 @@ struct stats_call {
     size_t n_missing;
     struct series_window window; /* with `hours` */
     protobuf_c_boolean measured[REQUEST_STEPS];
+    bool truncated;
 };
 
+static bool has_history(const struct stats_call *call) {
+    return call->request.history || call->request.hours;
+}
+
+/* NULL: the response is full, or the arena is exhausted. */
 static struct route_sum *get_or_add_route_sum(struct gather *g, const Orlop__RouteStats *m) {
     struct stats_call *call = g->ctx;
     auto_free char *key = mem_printf("%s %s %s", m->app, m->service, m->route);
-    if (!key) return NULL;
-    struct route_sum *sum = map_get(&call->sums, key);
+    struct route_sum *sum = key ? map_get(&call->sums, key) : NULL;
     if (sum) return sum;
-    sum = arena_alloc(&g->arena, sizeof *sum);
-    if (!sum || map_set(&call->sums, key, sum) < 0) return NULL;
+    if (map_len(&call->sums) == (has_history(call) ? ROUTE_HISTORIES_MAX : ROUTES_MAX)) {
+        call->truncated = true;
+        return NULL;
+    }
+
+    sum = arena_alloc(&g->arena, sizeof *sum + has_history(call) * sizeof *sum->steps);
+    if (!key || !sum || map_set(&call->sums, key, sum) < 0) {
+        g->arena.exhausted = true;
+        return NULL;
+    }
     orlop__route_stats__init(&sum->out);
     sum->out.app = arena_strdup(&g->arena, tenant_bare(m->app));
     sum->out.service = arena_strdup(&g->arena, m->service);
@@ -57,9 +72,12 @@ static void add_stats(struct route_sum *sum, const Orlop__RouteStats *m) {
         request_counts_merge(&to->counts, from->total);
         if (from->last_unix_ms > to->last_ms) to->last_ms = from->last_unix_ms;
     }
-    add_time_series(sum->requests, m->step_requests, m->n_step_requests);
-    add_time_series(sum->errors, m->step_errors, m->n_step_errors);
-    add_time_series(sum->latency_ms, m->step_latency_sum_ms, m->n_step_latency_sum_ms);
+}
+
+static void add_history(struct route_sum *sum, const Orlop__RouteStats *m) {
+    add_time_series(sum->steps->requests, m->step_requests, m->n_step_requests);
+    add_time_series(sum->steps->errors, m->step_errors, m->n_step_errors);
+    add_time_series(sum->steps->latency_ms, m->step_latency_sum_ms, m->n_step_latency_sum_ms);
 }
 
 static void on_node_stats(struct gather *g, const char *node, const void *message) {
@@ -69,19 +87,17 @@ static void on_node_stats(struct gather *g, const char *node, const void *messag
     if (list && call->request.hours && list->step_ms != call->window.step_ms) list = NULL;
     for (size_t i = 0; list && i < list->n_step_measured && i < REQUEST_STEPS; i++)
         call->measured[i] |= list->step_measured[i];
+    if (list && list->truncated) call->truncated = true;
     if (!list) call->missing[call->n_missing++] = arena_strdup(&g->arena, node);
     for (size_t i = 0; list && i < list->n_routes && !g->arena.exhausted; i++) {
         const Orlop__RouteStats *m = list->routes[i];
         /* The history includes routes that no longer exist. */
-        const bool is_past = call->request.hours && map_len(&call->sums) < ROUTES_MAX;
         if (!names_app(call->request.app, m->app) ||
-            (!is_past && !traffic_route_of(&g->sched->state, m)))
+            (!call->request.hours && !traffic_route_of(&g->sched->state, m)))
             continue;
         struct route_sum *sum = get_or_add_route_sum(g, m);
-        if (sum)
-            add_stats(sum, m);
-        else
-            g->arena.exhausted = true;
+        if (sum) add_stats(sum, m);
+        if (sum && has_history(call)) add_history(sum, m);
     }
 }
 
@@ -89,9 +105,10 @@ static Orlop__RouteStats *encode_sum(struct route_sum *sum, size_t steps, struct
     Orlop__RouteStats *m = &sum->out;
     m->total = request_counts_encode(&sum->total, a);
     revision_counts_encode(sum->revisions, a, m);
-    m->step_requests = sum->requests;
-    m->step_errors = sum->errors;
-    m->step_latency_sum_ms = sum->latency_ms;
+    if (!steps) return m;
+    m->step_requests = sum->steps->requests;
+    m->step_errors = sum->steps->errors;
+    m->step_latency_sum_ms = sum->steps->latency_ms;
     m->n_step_requests = m->n_step_errors = m->n_step_latency_sum_ms = steps;
     return m;
 }
@@ -115,6 +132,7 @@ static void respond_stats(struct gather *g) {
         m.step_measured = call->measured;
         m.n_step_measured = steps;
     }
+    m.truncated = call->truncated;
     m.missing_nodes = call->missing;
     m.n_missing_nodes = call->n_missing;
     if (g->arena.exhausted)

@@ -104,8 +104,9 @@ void restore_hint(struct why *w, const struct service *svc) {
     size_t parts = 0;
     if (!def || w->n == WHY_LINES_MAX || !has_lost_data(svc) || print_failover_command(w, svc))
         return;
-    for (size_t i = 0; parts < HINT_PARTS_MAX && (m = snaps_next(w->d.s, &i));) {
-        if (!str_eq(m->app, svc->app->name) || !snap_covers(m, svc->name) || m->slot) continue;
+    for (size_t i = 0;
+         parts < HINT_PARTS_MAX && (m = snaps_next_of_app(w->d.s, svc->app->name, &i));) {
+        if (!snap_covers(m, svc->name) || m->slot) continue;
         if (m->replaced || snap_is_temporary(m->name)) continue;
         const struct restorable c = examine_snapshot(svc, def, m);
         struct restorable *best = c.reachable ? &on_node : &in_store;

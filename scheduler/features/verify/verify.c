@@ -70,9 +70,9 @@ static bool is_fetched_for_verify(const Orlop__Snap *m) {
 const Orlop__Snap *verify_newest_snapshot(const struct state *s, const char *app,
                                           const char *service) {
     const Orlop__Snap *m, *newest = NULL;
-    for (size_t i = 0; (m = snaps_next(s, &i));)
-        if (str_eq(m->app, app) && !m->slot && !m->replaced && !is_fetched_for_verify(m) &&
-            !snap_is_temporary(m->name) && (!service || snap_covers(m, service)) &&
+    for (size_t i = 0; (m = snaps_next_of_app(s, app, &i));)
+        if (!m->slot && !m->replaced && !is_fetched_for_verify(m) && !snap_is_temporary(m->name) &&
+            (!service || snap_covers(m, service)) &&
             (!newest || m->moment_unix_ms >= newest->moment_unix_ms))
             newest = m;
     return newest;
@@ -323,7 +323,7 @@ void verify_tick(struct verifier *x, bool may_plan) {
         else if (a->spec->takes_snapshots && !a->owner.set)
             start_if_due(x, a);
     }
-    for (size_t i = 0; (m = snaps_next(s, &i));)
+    for (size_t i = 0; (m = snaps_next_in(s, SNAPS_IMPORTED, &i));)
         if (is_fetched_for_verify(m) && !is_under_test(x, m->name))
             temporary_propose_snapshot_removal(x->sched, m);
 }

@@ -12,6 +12,7 @@
 #include "scheduler/state/rows.h"
 #include "scheduler/state/rules.h"
 #include "volname.h"
+#include "volume_users.h"
 
 static char opted_out[] = "its service has `backup: false`",
             shared_volume[] = "several apps use it",
@@ -88,7 +89,8 @@ struct collector {
     const struct state *s;
     struct data_filter filter;
     struct arena *arena;
-    struct map entries; /* by data_key */
+    struct map entries;        /* by data_key */
+    struct volume_users users; /* unused if the filter is a deployed app, which has few volumes */
 };
 
 static bool selects_owner(const struct collector *c, const char *owner) {
@@ -187,6 +189,12 @@ const struct app *data_volume_backup_owner(const struct state *s, const char *vo
     return owner;
 }
 
+static const struct app *find_user(const struct collector *c, const char *volume,
+                                   const struct app *but) {
+    return c->users.state ? volume_users_find(&c->users, volume, but)
+                          : volname_user(c->s, volume, but);
+}
+
 static void collect_volume(struct collector *c, Orlop__DataEntry e) {
     const char *filter = c->filter.app;
     if (!str_empty(filter) && !tenant_same(filter, e.name)) return;
@@ -194,8 +202,8 @@ static void collect_volume(struct collector *c, Orlop__DataEntry e) {
     if (a) set_volume_user(&e, a);
     /* The same test as in volname_user, or a volume would belong to A but be missing from A's list and backup. */
     if (a && !*e.service && !volname_is_used_by_app(a, e.name)) return;
-    if (!a) a = volname_user(c->s, e.name, NULL);
-    const struct app *other = a ? volname_user(c->s, e.name, a) : NULL;
+    if (!a) a = find_user(c, e.name, NULL);
+    const struct app *other = a ? find_user(c, e.name, a) : NULL;
     if (a && !other && a->remove_volumes && !is_external(a->spec, e.name)) return;
     const bool saves_shared = c->s->rules >= RULES_SHARED_BACKUPS;
     const struct app *owner =
@@ -383,11 +391,14 @@ int data_list(const struct state *s, struct data_filter filter, struct data_list
     struct collector c = {.s = s, .filter = filter, .arena = &ret->arena};
     *ret = (struct data_list){0};
     arena_init(&ret->arena, SIZE_MAX / 2); /* bounded by the state */
+    const bool is_one_app = !str_empty(filter.app) && data_deployed_app(s, filter.app);
+    if (!is_one_app && volume_users_init(&c.users, s) < 0) ret->arena.exhausted = true;
     collect_located_volumes(&c);
     collect_apps(&c);
     collect_records(&c);
     ret->v = rows_list(&ret->arena, &c.entries, &ret->n);
     map_fini(&c.entries);
+    volume_users_fini(&c.users);
     if (!ret->v || ret->arena.exhausted) {
         ret->n = 0;
         return -ENOMEM;

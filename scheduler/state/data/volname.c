@@ -215,6 +215,10 @@ static bool has_released(const struct app *a, const char *volume) {
     return true;
 }
 
+bool volname_is_user(const struct app *a, const char *volume) {
+    return volname_is_used_by_app(a, volume) && !has_released(a, volume);
+}
+
 const struct app *volname_user(const struct state *s, const char *volume, const struct app *but) {
     const uint64_t hash = spec_hash_of(volume);
     void *value;

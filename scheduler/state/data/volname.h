@@ -26,6 +26,8 @@ must_use int volname_list_expansions(const struct state *s, const struct app *a,
 bool volname_is_in_spec(const struct spec *p, const char *name);
 /* Whether A uses VOLUME now, or would after a failed update rolls back. */
 bool volname_is_used_by_app(const struct app *a, const char *volume);
+/* The same, unless A is removed apart from tasks on dead nodes. */
+bool volname_is_user(const struct app *a, const char *volume);
 /* An app, not BUT (may be NULL), that names the volume of this full name; NULL = none. */
 const struct app *volname_user(const struct state *s, const char *volume, const struct app *but);
 /* Fills the empty RET with one task for each older revision that A's tenant still runs. -ENOMEM. */

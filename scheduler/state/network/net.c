@@ -147,6 +147,31 @@ struct net_use net_pools(const struct state *s) {
     return (struct net_use){pool_count(s), ~net_mask(s->pools.vips_len)};
 }
 
+/* How many subnets of the pool a range touches. */
+static uint64_t pool_subnets_in(const struct state *s, uint32_t subnet, uint32_t prefix_len) {
+    if (!value_subnets_overlap(subnet, prefix_len, s->pools.networks, s->pools.networks_len))
+        return 0;
+    return prefix_len < NET_SUBNET_PREFIX ? UINT64_C(1) << (NET_SUBNET_PREFIX - prefix_len) : 1;
+}
+
+uint64_t net_count_pool_subnets(const struct state *s, uint64_t *ret_of_tenants) {
+    uint64_t all = pool_subnets_in(s, s->pools.vips, s->pools.vips_len);
+    *ret_of_tenants = 0;
+    list_each (it, &s->networks_changed) {
+        const struct network *n = list_entry(it, struct network, changed);
+        const uint64_t subnets = pool_subnets_in(s, n->subnet, n->prefix_len);
+        all += subnets;
+        if (*n->tenant) *ret_of_tenants += subnets;
+    }
+    return all < pool_count(s) ? all : pool_count(s); /* small explicit subnets can share one */
+}
+
+uint64_t net_count_vips(const struct state *s) {
+    uint64_t n = 0;
+    list_each (it, &s->services_changed) n += list_entry(it, struct service, changed)->n_vips;
+    return n;
+}
+
 struct net_use net_in_cooldown(const struct state *s, const char *tenant) {
     struct net_use u = {0};
     uint64_t mark = tenant ? mark_of(tenant) : 0;
@@ -167,6 +192,8 @@ void net_clear_former_owners(struct state *s) {
 static bool subnet_free(const struct state *s, uint32_t number, uint32_t *ret) {
     uint32_t subnet = s->pools.networks + (number % pool_count(s) << (32 - NET_SUBNET_PREFIX));
     const struct holding *h = state_holding(s, 0, subnet);
+    if (value_subnets_overlap(subnet, NET_SUBNET_PREFIX, s->pools.vips, s->pools.vips_len))
+        return false;
     if ((h && !rested(s, h)) || in_the_way(s, subnet, NET_SUBNET_PREFIX)) return false;
     *ret = subnet;
     return true;
@@ -291,8 +318,9 @@ int net_widen(struct state *s, struct network *n, uint32_t prefix_len) {
 
 static int say_used_up(const struct state *s, struct err *why) {
     char pool[POOLS_CIDR_MAX];
-    return err_say(why, -ENOSPC, "no subnet is free in the pool %s",
-                   pools_format_cidr(s->pools.networks, s->pools.networks_len, pool));
+    return err_say(why, -ENOSPC, "no subnet is free in the pool %s%s",
+                   pools_format_cidr(s->pools.networks, s->pools.networks_len, pool),
+                   s->rules < RULES_LARGER_LIMITS ? "" : "; `orlop network pool` enlarges it");
 }
 
 static bool is_named_by(const Orlop__App *app, uint32_t subnet) {
@@ -338,7 +366,45 @@ int apply__pools(struct state *s, const struct pools *p, struct err *why) {
     return 0;
 }
 
+/* Containers cannot reach other hosts in the pool, so it must not grow over a range that a node uses. */
+static int check_node_allows_pools(const struct node *n, const struct pools *p, struct err *why) {
+    const struct pools *old = &n->state->pools;
+    char cidr[POOLS_CIDR_MAX];
+    if (n->inventory->rules < RULES_LARGER_LIMITS)
+        return err_say(why, -EBUSY, "node %s runs an older release; upgrade it first", n->name);
+
+    for (size_t i = 0; i < n->inventory->n_reaches; i++) {
+        const Orlop__Reach *m = n->inventory->reaches[i];
+        const bool is_known =
+            old->chosen &&
+            value_subnets_overlap(m->subnet, m->prefix_len, old->networks, old->networks_len);
+        if (!is_known &&
+            value_subnets_overlap(m->subnet, m->prefix_len, p->networks, p->networks_len))
+            return err_say(why, -EADDRINUSE,
+                           "node %s reaches %s, which the larger pool would overlap", n->name,
+                           pools_format_cidr(m->subnet, m->prefix_len, cidr));
+    }
+    return 0;
+}
+
+static int grow_network_pool(struct state *s, const char *networks, struct err *why) {
+    struct pools p = s->pools;
+    if (pools_grow(networks, &p, why) < 0)
+        return err_wrap(why, -EBUSY, "while networks exist, the address pools can only grow");
+    if (pools_same(&p, &s->pools)) return 0;
+
+    list_each (it, &s->nodes_changed) {
+        const int r = check_node_allows_pools(list_entry(it, struct node, changed), &p, why);
+        if (r < 0) return r;
+    }
+    s->pools = p;
+    return 0;
+}
+
 int apply__pools_set(struct state *s, const Orlop__PoolsRequest *r, struct err *why) {
+    if (s->rules >= RULES_LARGER_LIMITS && s->networks.n && !*r->vips && *r->networks)
+        return grow_network_pool(s, r->networks, why);
+
     struct pools p = s->pools;
     int e = pools_parse(r->networks, r->vips, &p, why);
     return e < 0 ? e : apply__pools(s, &p, why);

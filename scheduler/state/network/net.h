@@ -53,6 +53,7 @@ bool net_node_meets(const struct state *s, const struct node *n, size_t i,
 
 /* Changes the pools, which requires that no network exists. Setting the current values always succeeds. */
 must_use int apply__pools(struct state *s, const struct pools *p, struct err *why);
+/* The same, but while networks exist it lets the network pool grow. */
 must_use int apply__pools_set(struct state *s, const Orlop__PoolsRequest *r, struct err *why);
 
 /* Creates a network for TENANT and A (NULL: standalone) from the validated DEF. -ENOSPC: the pool is exhausted. */
@@ -101,6 +102,9 @@ struct net_use {
     size_t subnets, vips;
 };
 struct net_use net_pools(const struct state *s);
+/* The subnets of the pool that are not available to a new network, and the part of them that tenants have. */
+uint64_t net_count_pool_subnets(const struct state *s, uint64_t *ret_of_tenants);
+uint64_t net_count_vips(const struct state *s);
 /* Counts the subnets and VIPs in cooldown that TENANT released; NULL: any tenant. */
 struct net_use net_in_cooldown(const struct state *s, const char *tenant);
 /* Clears the former owners of addresses in cooldown, so that all schedulers agree: older ones did not persist them. */

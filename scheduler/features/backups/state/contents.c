@@ -13,7 +13,7 @@
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/state/data/data_records.h"
 
-enum { CONTENTS_ENTRIES_MAX = 4096, CONTENTS_NOTES_MAX = 500 }; /* both go into one log entry */
+enum { CONTENTS_ENTRIES_MAX = 16384, CONTENTS_NOTES_MAX = 500 }; /* both go into one log entry */
 enum { CONTENTS_REASON_MAX = 40 }; /* leaves room for the remedy in an error */
 
 /* --- finding entries in catalogs --- */
@@ -318,6 +318,22 @@ const Orlop__BackupEntry *contents_find_in_last_backup(const struct state *s,
     return NULL;
 }
 
+int contents_index_last_backup(const struct state *s, struct map *ret) {
+    const Orlop__BackupState *m = backups_get(s);
+    const Orlop__BackupContents *all = m ? m->record->contents : NULL;
+    int r = 0;
+    for (size_t i = 0; !r && all && i < all->n_entries; i++)
+        if (!map_get(ret, all->entries[i]->key))
+            r = map_set(ret, all->entries[i]->key, all->entries[i]);
+    return r;
+}
+
+const Orlop__BackupEntry *contents_find_in_index(const struct map *index,
+                                                 const Orlop__DataEntry *e) {
+    char key[DATA_KEY_MAX];
+    return e->diverged ? NULL : map_get(index, entry_key(*e, key));
+}
+
 bool contents_is_no_longer_saved(const struct state *s, const Orlop__DataEntry *e) {
     const Orlop__BackupEntry *m = contents_find_in_last_backup(s, e);
     return m && m->dropped;
@@ -338,10 +354,8 @@ bool contents_are_known(const struct state *s) {
     return !m || (m->record->contents ? !m->record->contents->truncated : !m->record->attempt);
 }
 
-/* Formats the `orlop restore` command for E that replaces the least other data. Returns 0 if E has no backup. */
-int contents_restore_command(const struct state *s, const Orlop__DataEntry *e, char *command) {
-    const Orlop__BackupEntry *m = contents_find_in_last_backup(s, e);
-    if (!m) return 0;
+void contents_format_restore_command(const struct state *s, const Orlop__DataEntry *e,
+                                     const Orlop__BackupEntry *m, char *command) {
     const struct tenant_id owner = tenant_of(m->app);
     const char *part = m->data_only ? (e->kind == DATA_KIND(VOLUME) ? tenant_bare(e->name) : "")
                        : str_eq(m->app, e->app) && data_deployed_app(s, e->app) ? e->service
@@ -349,5 +363,10 @@ int contents_restore_command(const struct state *s, const Orlop__DataEntry *e, c
     snprintf(command, ERR_TEXT_MAX, "orlop%s%s restore %s%s%s --from %" PRIu64,
              owner.set ? " --tenant " : "", owner.name, tenant_bare(m->app), *part ? " " : "", part,
              m->backup);
-    return 1;
+}
+
+int contents_restore_command(const struct state *s, const Orlop__DataEntry *e, char *command) {
+    const Orlop__BackupEntry *m = contents_find_in_last_backup(s, e);
+    if (m) contents_format_restore_command(s, e, m, command);
+    return m != NULL;
 }

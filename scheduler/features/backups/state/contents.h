@@ -36,12 +36,19 @@ void contents_finalize_catalog(struct contents *c);
 /* E in the last backup, or NULL. */
 const Orlop__BackupEntry *contents_find_in_last_backup(const struct state *s,
                                                        const Orlop__DataEntry *e);
+/* The same for many entries. The index borrows from the state; the caller calls map_fini(). */
+must_use int contents_index_last_backup(const struct state *s, struct map *ret);
+const Orlop__BackupEntry *contents_find_in_index(const struct map *index,
+                                                 const Orlop__DataEntry *e);
 /* Whether the last backup has kept an earlier copy of E because of contents_why_no_longer_saved. */
 bool contents_is_no_longer_saved(const struct state *s, const Orlop__DataEntry *e);
 /* For apply: lets the next backup omit such an entry, and be complete. */
 void contents_forget_backup_entry(struct state *s, const Orlop__DataEntry *e);
 /* False: the last backup may have entries that contents_find_in_last_backup does not find. */
 bool contents_are_known(const struct state *s);
+/* The `orlop restore` command for E, which is saved as M, that replaces the least other data. ERR_TEXT_MAX bytes. */
+void contents_format_restore_command(const struct state *s, const Orlop__DataEntry *e,
+                                     const Orlop__BackupEntry *m, char *command);
 /* As state_feature.find_backup. */
 int contents_restore_command(const struct state *s, const Orlop__DataEntry *e, char *command);
 

@@ -293,7 +293,7 @@ int apply__certificate(struct state *s, const Orlop__EntryCertificate *e, struct
         m.refusals = old ? old->refusals + 1 : 1;
         m.refused_unix_ms = s->now_ms;
     }
-    if (!old && map_len(&s->routing->certificates) >= INGRESS_CERTIFICATES_MAX)
+    if (!old && map_len(&s->routing->certificates) >= routes_max(s) + INGRESS_SPARE_CERTIFICATES)
         r = drop_unused_certificate(s);
     if (!r) r = store_certificate(s->routing, &m, why);
     if (r < 0) return r;

@@ -11,7 +11,8 @@
 #include "scheduler/state/state.h"
 
 enum {
-    INGRESS_CERTIFICATES_MAX = ROUTES_MAX + 200,
+    INGRESS_SPARE_CERTIFICATES = 200, /* beyond routes_max() */
+    INGRESS_CERTIFICATES_MAX = ROUTES_MAX + INGRESS_SPARE_CERTIFICATES,
     /* Exponential back-off after a failure: Let's Encrypt allows five an hour. */
     INGRESS_PAUSE_MS = 120000,
     INGRESS_PAUSE_MAX_MS = 4 * 3600000,

@@ -10,6 +10,7 @@
 #include "scheduler/features/tenants/state/tenants.h"
 #include "scheduler/state/changes.h"
 #include "scheduler/state/release/release.h"
+#include "scheduler/state/shares.h"
 
 const struct spec_service *routes_active_definition(const struct service *svc) {
     if (svc->removed || svc->oneoff || svc->app->removing) return NULL;
@@ -149,14 +150,18 @@ static int claim_routes_of_other_apps(struct claims *c) {
     return 0;
 }
 
+size_t routes_max(const struct state *s) {
+    return s->rules < RULES_LARGER_LIMITS ? ROUTES_MAX_BEFORE : ROUTES_MAX;
+}
+
 static int check_route_limits(const struct claims *c, size_t more, struct err *why) {
     const char *tenant = c->spec->app->tenant;
     if (*tenant && c->of_tenant + more > ROUTES_OF_TENANT_MAX)
         return err_say(why, -EDQUOT, "a tenant has at most %d routes", ROUTES_OF_TENANT_MAX);
-    if (*tenant && c->of_tenants + more > ROUTES_OF_TENANTS_MAX)
+    if (*tenant && c->of_tenants + more > shares_all(routes_max(c->s)))
         return err_say(why, -ENOSPC, "there is no more room for routes of tenants");
-    if (c->n + more <= ROUTES_MAX) return 0;
-    return err_say(why, -ENOSPC, "a cluster has at most %d routes", ROUTES_MAX);
+    if (c->n + more <= routes_max(c->s)) return 0;
+    return err_say(why, -ENOSPC, "a cluster has at most %zu routes", routes_max(c->s));
 }
 
 static int check_route_is_available(const struct claims *c, const Orlop__Service *d, size_t at,

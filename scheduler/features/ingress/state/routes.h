@@ -33,4 +33,7 @@ bool routes_each(const struct state *s, routes_visit fn, void *ctx);
 /* Resends services with a route for HOST (NULL: any) to the nodes. */
 void routes_mark_services_changed(struct state *s, const char *host);
 
+/* Of the cluster. All tenants together get shares_all() of it. */
+size_t routes_max(const struct state *s);
+
 #endif

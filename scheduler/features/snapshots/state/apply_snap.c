@@ -58,8 +58,8 @@ static int add_snap(struct state *s, const Orlop__EntrySnapAdd *e, struct err *w
     if (!r && snaps_find(s, tenant_beside(e->snap->app, e->snap->name, key)))
         r = err_say(why, -EEXIST, "snapshot %s already exists", e->snap->name);
     if (!r) r = snaps_quota_check(s, e, NULL, why);
-    for (size_t i = 0; !r && (old = snaps_next(s, &i));)
-        if (snaps_quota_entry_expires(s, e, old)) r = remove_snap(s, old);
+    for (struct expiry_cursor at = {0}; !r && (old = snaps_quota_next_expired(s, e, &at));)
+        r = remove_snap(s, old);
     if (!r) r = snaps__store_manifest(s, e->manifest, digest);
     if (r < 0) return r;
     Orlop__Snap m = *e->snap;

@@ -74,15 +74,15 @@ static void forget_tenant(struct state *s, const char *tenant) {
     char key[TENANT_FULL_MAX];
     const Orlop__Snap *m;
     delete_swaps(s, tenant);
-    for (size_t i = 0; (m = snaps_next(s, &i));)
-        if (snap_is_automatic(m) && str_eq(tenant_of(m->app).name, tenant))
+    for (size_t i = 0; (m = snaps_next_in(s, SNAPS_AUTOMATIC, &i));)
+        if (str_eq(tenant_of(m->app).name, tenant))
             ensure(snaps__delete(s, tenant_beside(m->app, m->name, key)) == 0);
 }
 
 static void describe_saved_data(const struct state *s, const struct app *a, struct buf *kept) {
     const Orlop__Snap *m;
-    for (size_t i = 0; (m = snaps_next(s, &i));)
-        if (snap_is_automatic(m) && str_eq(m->app, a->name) && m->moment_unix_ms >= a->updated_ms)
+    for (size_t i = 0; (m = snaps_next_of_app(s, a->name, &i));)
+        if (snap_is_automatic(m) && m->moment_unix_ms >= a->updated_ms)
             buf_printf(
                 kept,
                 "%sthe containers' data is kept as snapshot %s (the app's newest %d are kept)",
@@ -92,14 +92,8 @@ static void describe_saved_data(const struct state *s, const struct app *a, stru
 /* `down --rmi` and a full disk must be able to remove the images of removed containers. */
 static void visit_saved_manifests(const struct state *s,
                                   void (*visit)(void *ctx, const Orlop__App *app), void *ctx) {
-    const Orlop__Snap *m;
-    const Orlop__Swap *w;
-    for (size_t i = 0; (m = snaps_next(s, &i));)
-        if (!snap_is_automatic(m)) visit(ctx, snaps_manifest(s, m->manifest));
-    for (size_t i = 0; (w = snaps_next_swap(s, &i));) {
-        if (*w->manifest) visit(ctx, snaps_manifest(s, w->manifest));
-        if (*w->before) visit(ctx, snaps_manifest(s, w->before));
-    }
+    const Orlop__App *app;
+    for (size_t i = 0; (app = snaps_next_requested_manifest(s, &i));) visit(ctx, app);
 }
 
 /* Nodes no longer have the files of the swaps in a backup. */

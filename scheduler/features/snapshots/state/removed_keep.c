@@ -162,14 +162,15 @@ void removed_choose_expired_snapshots(const struct state *s, struct arena *a,
     const int64_t since_ms = waiting_since_ms(s, e);
     const Orlop__Snap *m;
     size_t of_app = 1, of_owner = 1;
-    for (size_t i = 0; (m = snaps_next(s, &i));) {
+    for (size_t i = 0; (m = snaps_next_in(s, SNAPS_AUTOMATIC, &i));) {
         of_owner += is_automatic_of_same_tenant(m, app);
         of_app += is_automatic_of_same_tenant(m, app) && str_eq(m->app, app);
     }
     e->n_expired_ids = 0;
     e->expired_ids = arena_alloc(a, of_owner * sizeof *e->expired_ids);
     if (of_app > REMOVED_PER_APP) of_owner -= of_app - REMOVED_PER_APP;
-    for (size_t i = 0; e->expired_ids && (m = snaps_next(s, &i));) { /* the oldest first */
+    for (size_t i = 0;
+         e->expired_ids && (m = snaps_next_in(s, SNAPS_AUTOMATIC, &i));) { /* the oldest first */
         const bool is_of_app = str_eq(m->app, app);
         /* One removal may need several snapshots, which must not displace each other. */
         if (!is_automatic_of_same_tenant(m, app) || (is_of_app && m->moment_unix_ms >= since_ms))

@@ -10,13 +10,16 @@
 #include "proto/base/str.h"
 #include "proto/base/subpath.h"
 #include "proto/model/standby.h"
+#include "proto/model/state_version.h"
 #include "proto/validate/check.h"
 #include "scheduler/state/rows.h"
 
 /* A row's bytes are its packed size; a manifest's include snaps_manifest_overhead_bytes(). */
 struct snaps {
     struct map manifests, snaps, verifications, standbys; /* rows.h */
-    struct map salvaged; /* the rows of `snaps` that a failover has left */
+    struct snap_index index; /* of `snaps`; its totals include `manifests` */
+    struct map
+        automatic_users; /* digest -> how many of that manifest's users are automatic snapshots */
     struct map stale;    /* nodes that need garbage collection */
 };
 
@@ -36,12 +39,34 @@ const Orlop__App *snaps_manifest(const struct state *s, const char *digest) {
     return map_get(&tables_of(s)->manifests, digest);
 }
 
-const Orlop__Snap *snaps_next_salvaged(const struct state *s, size_t *pos) {
-    return rows_next(&tables_of(s)->salvaged, pos);
-}
-
 const Orlop__Snap *snaps_next(const struct state *s, size_t *pos) {
     return rows_next(&tables_of(s)->snaps, pos);
+}
+
+const Orlop__Snap *snaps_next_of_app(const struct state *s, const char *app, size_t *pos) {
+    const struct map *rows = map_get(&tables_of(s)->index.apps, app);
+    return rows ? rows_next(rows, pos) : NULL;
+}
+
+const Orlop__Snap *snaps_next_in(const struct state *s, enum snap_subset subset, size_t *pos) {
+    return rows_next(&tables_of(s)->index.subsets[subset], pos);
+}
+
+size_t snaps_max(const struct state *s) {
+    return s->rules < RULES_LARGER_LIMITS ? SNAPS_MAX_BEFORE : SNAPS_MAX;
+}
+
+static uintptr_t count_automatic_users(const struct snaps *t, const char *digest) {
+    return (uintptr_t) map_get(&t->automatic_users, digest);
+}
+
+const Orlop__App *snaps_next_requested_manifest(const struct state *s, size_t *pos) {
+    const struct snaps *t = tables_of(s);
+    const char *digest;
+    void *row;
+    while (map_next(&t->manifests, pos, &digest, &row))
+        if (row_usage(row)->users > count_automatic_users(t, digest)) return row;
+    return NULL;
 }
 
 const Orlop__App *snaps_next_manifest(const struct state *s, size_t *pos) {
@@ -75,14 +100,8 @@ static void count_use(struct snaps_uses *u, const char *of, const char *app,
                       struct snaps_use more) {
     struct snaps_use *const sums[] = {&u->all, tenant_of(app).set ? &u->tenants : NULL,
                                       tenant_same(of, app) ? &u->own : NULL};
-    for (size_t i = 0; i < array_len(sums); i++) {
-        if (!sums[i]) continue;
-        sums[i]->snaps += more.snaps;
-        sums[i]->of_sandboxes += more.of_sandboxes;
-        sums[i]->swaps += more.swaps;
-        sums[i]->state_bytes += more.state_bytes;
-        sums[i]->file_bytes += more.file_bytes;
-    }
+    for (size_t i = 0; i < array_len(sums); i++)
+        if (sums[i]) snaps_use_add(sums[i], more);
 }
 
 uint64_t snaps_file_bytes(const Orlop__Snap *m) {
@@ -106,27 +125,17 @@ size_t snaps_undo_manifest_bytes(const struct state *s, const Orlop__Swap *w) {
 
 struct snaps_uses snaps_sum_usage(const struct state *s, const char *of) {
     const struct snaps *t = tables_of(s);
-    struct snaps_uses u = {0};
-    char app[TENANT_FULL_MAX];
+    const struct tenant_id owner = tenant_of(of);
+    struct snaps_uses u = {.own = snap_index_use_of_owner(&t->index, owner.name),
+                           .tenants = snap_index_use_of_tenants(&t->index),
+                           .all = t->index.all};
     void *value;
-    for (size_t i = 0; map_next(&t->snaps, &i, NULL, &value);) {
-        const Orlop__Snap *m = value;
-        struct snaps_use use = {.snaps = 1,
-                                .of_sandboxes = m->of_sandbox != 0,
-                                .state_bytes = row_usage(value)->bytes,
-                                .file_bytes = snaps_file_bytes(m)};
-        count_use(&u, of, m->app, use);
-    }
     for (size_t i = 0; map_next(&s->swaps, &i, NULL, &value);) {
         const Orlop__Swap *m = value;
         count_use(&u, of, m->app,
                   (struct snaps_use){.swaps = !snaps_swap_is_over(m),
                                      .state_bytes = row_usage(value)->bytes +
                                                     snaps_undo_manifest_bytes(s, m)});
-    }
-    for (size_t i = 0; map_next(&t->manifests, &i, NULL, &value);) {
-        count_use(&u, of, tenant_full(((const Orlop__App *) value)->tenant, "", app),
-                  (struct snaps_use){.state_bytes = row_usage(value)->bytes});
     }
     return u;
 }
@@ -230,17 +239,27 @@ static void ref_manifest(struct snaps *t, const char *digest) {
     if (row) row_usage(row)->users++;
 }
 
+static struct snaps_use use_of_manifest(Orlop__App *row) {
+    return (struct snaps_use){.state_bytes = row_usage(row)->bytes};
+}
+
 static void unref_manifest(struct snaps *t, const char *digest) {
-    void *row = map_get(&t->manifests, digest);
-    if (row && --row_usage(row)->users == 0) row_free(map_del(&t->manifests, digest));
+    Orlop__App *row = map_get(&t->manifests, digest);
+    if (!row || --row_usage(row)->users) return;
+    snap_index_refund(&t->index, row->tenant, use_of_manifest(row));
+    row_free(map_del(&t->manifests, digest));
 }
 
 static int put_manifest(struct state *s, const char *digest, const Orlop__App *app) {
     void *none;
     int r = make_tables(s);
-    return r < 0 || snaps_manifest(s, digest) ? r
-                                              : put_row(&s->snaps->manifests, digest, &app->base,
-                                                        snaps_manifest_overhead_bytes(app), &none);
+    if (r < 0 || snaps_manifest(s, digest)) return r;
+
+    struct snaps *t = s->snaps;
+    r = put_row(&t->manifests, digest, &app->base, snaps_manifest_overhead_bytes(app), &none);
+    if (r < 0) return r;
+    return snap_index_charge(&t->index, app->tenant,
+                             use_of_manifest(map_get(&t->manifests, digest)));
 }
 
 static void clear_external_data(Orlop__Content **v, size_t n) {
@@ -269,24 +288,51 @@ int snaps__queue_node_for_gc(struct state *s, const char *node) {
     return state_node(s, node) ? map_set(&s->snaps->stale, node, s) : 0;
 }
 
-static void drop_snap(struct snaps *t, Orlop__Snap *m) {
-    if (m) unref_manifest(t, m->manifest);
-    row_free(m);
+static struct snaps_use use_of_snap(Orlop__Snap *row) {
+    return (struct snaps_use){.snaps = 1,
+                              .of_sandboxes = row->of_sandbox != 0,
+                              .state_bytes = row_usage(row)->bytes,
+                              .file_bytes = snaps_file_bytes(row)};
+}
+
+static int charge_snap(struct snaps *t, Orlop__Snap *row) {
+    const struct tenant_id owner = tenant_of(row->app);
+    const uintptr_t automatic_users = count_automatic_users(t, row->manifest) + 1;
+    ref_manifest(t, row->manifest);
+    if (snap_is_automatic(row) &&
+        map_set(&t->automatic_users, row->manifest, (void *) automatic_users) < 0)
+        return -ENOMEM;
+    return snap_index_charge(&t->index, owner.name, use_of_snap(row));
+}
+
+/* Undoes charge_snap(), and frees ROW. */
+static int drop_snap(struct snaps *t, Orlop__Snap *row) {
+    const struct tenant_id owner = tenant_of(row->app);
+    const uintptr_t automatic_users =
+        count_automatic_users(t, row->manifest) - snap_is_automatic(row);
+    int r = 0;
+    if (automatic_users)
+        r = map_set(&t->automatic_users, row->manifest, (void *) automatic_users);
+    else
+        map_del(&t->automatic_users, row->manifest);
+    snap_index_refund(&t->index, owner.name, use_of_snap(row));
+    unref_manifest(t, row->manifest);
+    row_free(row);
+    return r;
 }
 
 int snaps__set(struct state *s, const Orlop__Snap *m) {
-    char key[TENANT_FULL_MAX];
+    char buf[TENANT_FULL_MAX];
+    const char *key = tenant_beside(m->app, m->name, buf);
     void *old;
     int r = make_tables(s);
-    if (!r) r = put_row(&s->snaps->snaps, tenant_beside(m->app, m->name, key), &m->base, 0, &old);
+    if (!r) r = put_row(&s->snaps->snaps, key, &m->base, 0, &old);
     if (r < 0) return r;
-    ref_manifest(s->snaps, m->manifest);
-    const char *name = tenant_beside(m->app, m->name, key);
-    map_del(&s->snaps->salvaged, name);
-    if (*m->salvaged_node && !m->imported)
-        r = map_set(&s->snaps->salvaged, name, map_get(&s->snaps->snaps, name));
-    drop_snap(s->snaps, old);
-    return r;
+
+    Orlop__Snap *row = map_get(&s->snaps->snaps, key);
+    r = snap_index_replace(&s->snaps->index, key, old, row);
+    if (!r) r = charge_snap(s->snaps, row);
+    return !r && old ? drop_snap(s->snaps, old) : r;
 }
 
 int snaps__delete(struct state *s, const char *name) {
@@ -295,9 +341,8 @@ int snaps__delete(struct state *s, const char *name) {
     for (size_t i = 0; i < m->n_parts; i++)
         for (size_t k = 0; k < m->parts[i]->n_nodes; k++)
             if (snaps__queue_node_for_gc(s, m->parts[i]->nodes[k]) < 0) return -ENOMEM;
-    map_del(&s->snaps->salvaged, name);
-    drop_snap(s->snaps, map_del(&s->snaps->snaps, name));
-    return 0;
+    const int r = snap_index_replace(&s->snaps->index, name, m, NULL);
+    return r < 0 ? r : drop_snap(s->snaps, map_del(&s->snaps->snaps, name));
 }
 
 static int lock_volumes(struct state *s, Orlop__Swap *w) {
@@ -456,7 +501,8 @@ void snaps_fini(struct state *s) {
     rows_fini(&s->swaps, row_free);
     map_fini(&s->locked_volumes);
     map_fini(&t->stale);
-    map_fini(&t->salvaged);
+    snap_index_fini(&t->index);
+    map_fini(&t->automatic_users);
     rows_fini(&t->verifications, row_free);
     rows_fini(&t->standbys, row_free);
     mem_free(t);

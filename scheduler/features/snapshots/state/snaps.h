@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Tables of app snapshots, swaps (rollbacks, clones and moves) and their manifests. See agent/snapshot/README.md.
  * Rows are messages of proto/schema/snapshot.proto. A manifest is stored once, by digest, while a row refers to it. Tenants
- * get shares (shares.h) of SNAPS_MAX, SWAPS_MAX and SNAPS_BYTES. Event loop only; -ENOMEM is fatal. */
+ * get shares (shares.h) of snaps_max(), SWAPS_MAX and SNAPS_BYTES. Event loop only; -ENOMEM is fatal. */
 #ifndef ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_STATE_SNAPS_H
 #define ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_STATE_SNAPS_H
 
 #include <string.h>
 
 #include "scheduler/state/swap_locks.h"
+#include "snap_index.h"
 
 enum {
-    SNAPS_MAX = 4096,
+    SNAPS_MAX = 32768,
+    SNAPS_MAX_BEFORE = 4096, /* before RULES_LARGER_LIMITS */
     SNAPS_TENANT_MAX = 64,
     SNAPS_BYTES = 64 << 20, /* rows and manifests: packed, and snaps_manifest_overhead_bytes() */
     SNAPS_PARTS_MAX = 2048, /* per snapshot */
@@ -28,8 +30,12 @@ const Orlop__Snap *snaps_find(const struct state *s, const char *name);
 const Orlop__App *snaps_manifest(const struct state *s, const char *digest);
 /* As map_next; the oldest first. */
 const Orlop__Snap *snaps_next(const struct state *s, size_t *pos);
-const Orlop__Snap *snaps_next_salvaged(const struct state *s, size_t *pos); /* after a failover */
+const Orlop__Snap *snaps_next_of_app(const struct state *s, const char *app, size_t *pos);
+const Orlop__Snap *snaps_next_in(const struct state *s, enum snap_subset subset, size_t *pos);
 const Orlop__App *snaps_next_manifest(const struct state *s, size_t *pos);
+/* Skips the manifests to which only automatic snapshots refer. */
+const Orlop__App *snaps_next_requested_manifest(const struct state *s, size_t *pos);
+size_t snaps_max(const struct state *s);
 
 /* The latest test restore of APP, or NULL. */
 const Orlop__SnapVerification *snaps_verification(const struct state *s, const char *app);
@@ -43,11 +49,6 @@ size_t snaps_count_standbys(const struct state *s);
 must_use int snaps_check_standby(const Orlop__Standby *m, struct err *why);
 
 /* Usage by the tenant of OF, by all tenants, and in total. */
-struct snaps_use {
-    size_t snaps, swaps, state_bytes;
-    size_t of_sandboxes; /* among SNAPS */
-    uint64_t file_bytes;
-};
 struct snaps_uses {
     struct snaps_use own, tenants, all;
 };

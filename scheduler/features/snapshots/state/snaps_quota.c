@@ -15,8 +15,8 @@ static bool has_same_app_and_schedule(const Orlop__Snap *a, const Orlop__Snap *b
     return *a->schedule && str_eq(a->schedule, b->schedule) && str_eq(a->app, b->app);
 }
 
-bool snaps_quota_entry_expires(const struct state *s, const Orlop__EntrySnapAdd *e,
-                               const Orlop__Snap *old) {
+static bool entry_expires(const struct state *s, const Orlop__EntrySnapAdd *e,
+                          const Orlop__Snap *old) {
     const Orlop__Snap *m;
     uint32_t newer = 1;
     for (size_t i = 0; i < e->n_expired_ids; i++)
@@ -29,11 +29,22 @@ bool snaps_quota_entry_expires(const struct state *s, const Orlop__EntrySnapAdd 
         (uint64_t) e->snap->moment_unix_ms - (uint64_t) old->moment_unix_ms > e->keep_ms)
         return true;
     bool behind = false;
-    for (size_t i = 0; e->keep_count && newer < e->keep_count && (m = snaps_next(s, &i));) {
+    for (size_t i = 0;
+         e->keep_count && newer < e->keep_count && (m = snaps_next_of_app(s, old->app, &i));) {
         newer += behind && has_same_app_and_schedule(m, old);
         behind |= m == old;
     }
     return e->keep_count && newer >= e->keep_count;
+}
+
+const Orlop__Snap *snaps_quota_next_expired(const struct state *s, const Orlop__EntrySnapAdd *e,
+                                            struct expiry_cursor *at) {
+    const Orlop__Snap *old;
+    while ((old = snaps_next_in(s, SNAPS_AUTOMATIC, &at->automatic)))
+        if (entry_expires(s, e, old)) return old;
+    while ((old = snaps_next_of_app(s, e->snap->app, &at->of_app)))
+        if (!snap_is_automatic(old) && entry_expires(s, e, old)) return old;
+    return NULL;
 }
 
 static bool fits_tenant_and_total_limits(const char *app, size_t more, size_t own, size_t tenants,
@@ -93,8 +104,7 @@ int snaps_quota_check(const struct state *s, const Orlop__EntrySnapAdd *e, uint6
     struct snaps_uses u = snaps_sum_usage(s, app);
     u.own.file_bytes += standby_bytes(s, app, NULL);
     size_t going = 0;
-    for (size_t i = 0; (old = snaps_next(s, &i));) {
-        if (!snaps_quota_entry_expires(s, e, old)) continue;
+    for (struct expiry_cursor at = {0}; (old = snaps_quota_next_expired(s, e, &at));) {
         going++;
         u.own.file_bytes -= snaps_file_bytes(old);
     }
@@ -104,8 +114,8 @@ int snaps_quota_check(const struct state *s, const Orlop__EntrySnapAdd *e, uint6
             why, -EDQUOT,
             "tenant %s has %d snapshots, which is the limit: remove some with `orlop snapshot rm`",
             tenant->name, SNAPS_TENANT_MAX);
-    if (!going &&
-        !fits_tenant_and_total_limits(app, 1, u.own.snaps, u.tenants.snaps, u.all.snaps, SNAPS_MAX))
+    if (!going && !fits_tenant_and_total_limits(app, 1, u.own.snaps, u.tenants.snaps, u.all.snaps,
+                                                snaps_max(s)))
         return err_say(
             why, -ENOSPC,
             "the cluster has reached its snapshot limit: remove some with `orlop snapshot rm`");

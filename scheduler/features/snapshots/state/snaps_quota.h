@@ -7,9 +7,12 @@
 
 #include "snaps.h"
 
-/* Whether adding E's snapshot prunes OLD. */
-bool snaps_quota_entry_expires(const struct state *s, const Orlop__EntrySnapAdd *e,
-                               const Orlop__Snap *old);
+struct expiry_cursor { /* starts zeroed */
+    size_t automatic, of_app;
+};
+/* The next snapshot that E replaces, which the caller may delete; NULL after the last. */
+const Orlop__Snap *snaps_quota_next_expired(const struct state *s, const Orlop__EntrySnapAdd *e,
+                                            struct expiry_cursor *at);
 /* RET_BYTES (may be NULL) gets the remaining allowance; UINT64_MAX: unlimited. */
 must_use int snaps_quota_check(const struct state *s, const Orlop__EntrySnapAdd *e,
                                uint64_t *ret_bytes, struct err *why);

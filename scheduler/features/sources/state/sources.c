@@ -9,6 +9,10 @@
 
 enum { ROW_BUDGET = 2 << 20 };
 
+size_t sources_max(const struct state *s) {
+    return s->rules < RULES_LARGER_LIMITS ? SOURCES_MAX_BEFORE : SOURCES_MAX;
+}
+
 bool sources_have_seed(const struct state *s) {
     static const uint8_t none[sizeof s->source_seed];
     return memcmp(s->source_seed, none, sizeof none) != 0;
@@ -50,8 +54,8 @@ static int check_add(const struct state *s, const Orlop__SourceAddRequest *r, st
     if (exists && !r->replace)
         return err_say(why, -EEXIST, "app %s already has a source; pass --replace to change it",
                        r->settings->app);
-    if (exists || map_len(&s->sources) < SOURCES_MAX) return 0;
-    return err_say(why, -ENOSPC, "a cluster has at most %d sources", SOURCES_MAX);
+    if (exists || map_len(&s->sources) < sources_max(s)) return 0;
+    return err_say(why, -ENOSPC, "a cluster has at most %zu sources", sources_max(s));
 }
 
 static bool same_list(char *const *a, size_t n_a, char *const *b, size_t n_b) {
@@ -111,9 +115,25 @@ static int change_source(struct state *s, const Orlop__SourceChangeRequest *r, s
     return 0;
 }
 
+/* Removes the logs of M's older runs that exceed its share of SOURCE_LOGS_BYTES. COPIES holds the changed runs. */
+static void drop_excess_logs(const struct state *s, Orlop__StoredSource *m,
+                             Orlop__SourceRun copies[static SOURCE_RUNS_MAX]) {
+    static char dropped[] = "(the log was dropped, because the cluster has many sources)\n";
+    const size_t share = SOURCE_LOGS_BYTES / map_len(&s->sources);
+    size_t bytes = strlen(m->runs[0]->log);
+    for (size_t i = 1; i < m->n_runs; i++) {
+        const size_t len = strlen(m->runs[i]->log);
+        bytes += len;
+        if (bytes <= share || len < sizeof dropped) continue;
+        copies[i] = *m->runs[i];
+        copies[i].log = dropped;
+        m->runs[i] = &copies[i];
+    }
+}
+
 static int record_progress(struct state *s, const Orlop__SourceProgress *e, struct err *why) {
     const Orlop__StoredSource *old = sources_find(s, e->app);
-    Orlop__SourceRun *runs[SOURCE_RUNS_MAX], run;
+    Orlop__SourceRun *runs[SOURCE_RUNS_MAX], shortened[SOURCE_RUNS_MAX], run;
     set_key_seed_if_unset(s, e->seed);
     if (!old || old->changed_idx != e->changed_idx) return 0;
     Orlop__StoredSource m = *old;
@@ -136,6 +156,7 @@ static int record_progress(struct state *s, const Orlop__SourceProgress *e, stru
                 runs[m.n_runs++] = old->runs[i];
             has_deployed |= !rejected;
         }
+        if (s->rules >= RULES_LARGER_LIMITS) drop_excess_logs(s, &m, shortened);
     }
     return put_source(s, &m, why);
 }

@@ -5,7 +5,14 @@
 
 #include "scheduler/state/state.h"
 
-enum { SOURCES_MAX = 256, SOURCE_RUNS_MAX = 10 };
+enum {
+    SOURCES_MAX = 2048,
+    SOURCES_MAX_BEFORE = 256, /* before RULES_LARGER_LIMITS */
+    SOURCE_RUNS_MAX = 10,
+    SOURCE_LOGS_BYTES = 40 << 20, /* shared equally by the sources; enough for all runs of 256 */
+};
+
+size_t sources_max(const struct state *s);
 
 static inline const Orlop__StoredSource *sources_find(const struct state *s, const char *app) {
     return map_get(&s->sources, app);

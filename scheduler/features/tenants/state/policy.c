@@ -15,14 +15,12 @@
 #include "scheduler/state/network/net.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/secret_store.h"
+#include "scheduler/state/shares.h"
 #include "tenants.h"
 
 enum {
     TENANT_FILES_BYTES = 4 << 10,
-    TENANT_CONTENTS_BYTES = STATE_CONTENTS_BYTES / 8,
-    /* All tenants; the rest is for administrators. */
-    TENANTS_CONTENTS_BYTES = STATE_CONTENTS_BYTES / 4 * 3,
-    TENANTS_CONTENTS_MAX = STATE_CONTENTS_MAX / 4 * 3,
+    TENANT_CONTENTS_BYTES = 2 << 20,
 };
 
 /* --- only on the leader ---------------------------------------------------------------------- */
@@ -146,7 +144,8 @@ static int check_secret_store_quota(const struct state *s, const char *tenant, s
                        "the secrets and configs of a tenant have at most %d KiB: these would have "
                        "%zu, and %zu are in use",
                        TENANT_CONTENTS_BYTES >> 10, own >> 10, (own - more) >> 10);
-    if (n >= TENANTS_CONTENTS_MAX || all > TENANTS_CONTENTS_BYTES)
+    const struct secret_store_size max = secret_store_max(s);
+    if (n >= shares_all(max.items) || all > shares_all(max.bytes))
         return err_say(why, -ENOSPC,
                        "the store has no more room for secrets and configs of tenants");
     return 0;
