@@ -113,20 +113,17 @@ int pools_check(const struct pools *p, struct err *err) {
     return r < 0 || may_contain_vips ? r : check_no_overlap(p, err);
 }
 
-int pools_grow(const char *networks, struct pools *pools, struct err *err) {
-    char old[POOLS_CIDR_MAX];
+bool pools_grow(const char *networks, struct pools *pools) {
     struct pools p = *pools;
-    if (str_to_cidr4(networks, &p.networks, &p.networks_len) < 0)
-        return err_say(err, -EINVAL, "\"%.80s\" is not a.b.c.d/n without host bits", networks);
+    if (str_to_cidr4(networks, &p.networks, &p.networks_len) < 0 || pools_check(&p, NULL) < 0)
+        return false;
     if (p.networks_len > pools->networks_len ||
         !value_subnets_overlap(p.networks, p.networks_len, pools->networks, pools->networks_len))
-        return err_say(err, -EINVAL, "%.80s does not contain the current pool, %s", networks,
-                       pools_format_cidr(pools->networks, pools->networks_len, old));
+        return false;
 
     p.chosen = true;
-    const int r = pools_check(&p, err);
-    if (!r) *pools = p;
-    return r;
+    *pools = p;
+    return true;
 }
 
 void pools_advise_on_growth(const struct pools *p, char *ret, size_t size) {

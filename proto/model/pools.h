@@ -28,8 +28,8 @@ must_use int pools_parse(const char *networks, const char *vips, struct pools *p
                          struct err *err);
 /* Unlike pools_parse(), accepts a network pool that has grown around the pool of virtual IPs. */
 must_use int pools_check(const struct pools *p, struct err *err);
-/* Widens the network pool to NETWORKS, a CIDR that contains it. -EINVAL. */
-must_use int pools_grow(const char *networks, struct pools *pools, struct err *err);
+/* Widens the network pool to NETWORKS. False unless that is a valid pool that contains the current one. */
+bool pools_grow(const char *networks, struct pools *pools);
 /* Writes the remedy for a network pool that is nearly full. */
 void pools_advise_on_growth(const struct pools *p, char *ret, size_t size);
 

@@ -59,7 +59,7 @@ void limits_check_node(const struct problem_sink *to, const char *node,
 
 static void check_address_pools(const struct problem_sink *to, const struct state *s) {
     static const struct limit_def vips = {"virtual-ips", "virtual IPs",
-                                          "remove services, or set `endpoint_mode: dnsrr` on some"};
+                                          "remove services, or attach them to fewer networks"};
     const struct net_use size = net_pools(s);
     char remedy[PROBLEM_REMEDY_MAX];
     uint64_t of_tenants;
@@ -72,7 +72,7 @@ static void check_address_pools(const struct problem_sink *to, const struct stat
 }
 
 static void check_secret_store(const struct problem_sink *to, const struct state *s) {
-    static const char remedy[] = "remove those that `orlop secret ls` shows as unused";
+    static const char remedy[] = "remove those that `orlop secret ls` shows without an app";
     static const struct limit_def items = {"secrets", "external secrets and configs", remedy};
     static const struct limit_def size = {"secret-size", "KiB of external secrets and configs",
                                           remedy};

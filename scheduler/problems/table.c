@@ -11,8 +11,8 @@
 #include "proto/model/tenant.h"
 
 const char *problem_key(const Orlop__Problem *m, char buf[static PROBLEM_KEY_MAX]) {
-    snprintf(buf, PROBLEM_KEY_MAX, "%s/%s/%s/%s/%s", m->code, m->app, m->service, m->node,
-             m->limit);
+    snprintf(buf, PROBLEM_KEY_MAX, "%s/%s/%s/%s%s%s", m->code, m->app, m->service, m->node,
+             *m->limit ? "/" : "", m->limit);
     return buf;
 }
 

@@ -6,7 +6,8 @@ bad=0
 value() {
     local text
     text=$(sed -n "s/.*[ {]$1 = \([^,}]*\).*/\1/p" proto/model/{defaults,limits,check_bounds,node_path}.h scheduler/state/{state,slots,release/update}.h scheduler/cluster/backup.c \
-        runtime/keeper/{keeper,anchor_int}.h cli/compose/cf.h)
+        runtime/keeper/{keeper,anchor_int}.h cli/compose/cf.h proto/validate/route.h agent/metrics/metric_files.h cli/node/dev/machine.h \
+        scheduler/problems/audit_log.h scheduler/state/secret_store.h scheduler/features/{sources/state/sources,snapshots/state/snaps}.h)
     [ -n "$text" ] || { echo "(there is no $1)"; return; }
     sed -E ':a; s/([0-9])([0-9]{3})(,|$)/\1,\2\3/; ta' <<<$(((text) / ${2:-1}))
 }
@@ -35,6 +36,13 @@ says reference/limits "$(value CHECK_CONTENT_BYTES 1024) KiB each, $(mib CHECK_C
 says reference/limits "$(value LIMIT_SERVICE_MOUNTS) mounts, including secrets and configs; $(value LIMIT_NETWORKS) networks"
 says reference/limits "$(value LIMIT_PORTS) per app"
 says reference/limits "$(value NODE_PATH_NODES_MAX) nodes, $(value STATE_MEMBERS_MAX) schedulers"
+says reference/limits "$(value ROUTES_MAX) routes"
+says reference/limits "$(value SOURCES_MAX) [Git sources]"
+says reference/limits "$(value SECRET_STORE_ITEMS_MAX) external secrets and configs, $(mib SECRET_STORE_BYTES)"
+says reference/limits "$(value SNAPS_MAX) snapshots, with $(mib SNAPS_BYTES)"
+says reference/limits "$(value AUDIT_RECORDS_MAX) [audit records](audit.md) of the last $(value AUDIT_DAYS) days"
+says reference/limits "$(value METRIC_FILES_MAX) [metric series]"
+says reference/limits "--nodes\` | $(value MACHINES_MAX) nodes"
 says reference/limits "a backup | $(mib BACKUP_MAX)"
 says reference/limits "a Compose file | $(mib CF_FILE_BYTES)"
 says reference/limits "more than $(mib STREAM_RATE) a second"

@@ -387,27 +387,27 @@ static int check_node_allows_pools(const struct node *n, const struct pools *p, 
     return 0;
 }
 
-static int grow_network_pool(struct state *s, const char *networks, struct err *why) {
-    struct pools p = s->pools;
-    if (pools_grow(networks, &p, why) < 0)
-        return err_wrap(why, -EBUSY, "while networks exist, the address pools can only grow");
-    if (pools_same(&p, &s->pools)) return 0;
-
+static int grow_network_pool(struct state *s, const struct pools *p, struct err *why) {
+    if (pools_same(p, &s->pools)) return 0;
     list_each (it, &s->nodes_changed) {
-        const int r = check_node_allows_pools(list_entry(it, struct node, changed), &p, why);
+        const int r = check_node_allows_pools(list_entry(it, struct node, changed), p, why);
         if (r < 0) return r;
     }
-    s->pools = p;
+    s->pools = *p;
     return 0;
 }
 
 int apply__pools_set(struct state *s, const Orlop__PoolsRequest *r, struct err *why) {
-    if (s->rules >= RULES_LARGER_LIMITS && s->networks.n && !*r->vips && *r->networks)
-        return grow_network_pool(s, r->networks, why);
-
+    char pool[POOLS_CIDR_MAX];
     struct pools p = s->pools;
+    const bool may_grow = s->rules >= RULES_LARGER_LIMITS && s->networks.n && !*r->vips;
+    if (may_grow && pools_grow(r->networks, &p)) return grow_network_pool(s, &p, why);
+
     int e = pools_parse(r->networks, r->vips, &p, why);
-    return e < 0 ? e : apply__pools(s, &p, why);
+    if (!e) e = apply__pools(s, &p, why);
+    if (e != -EBUSY || !may_grow) return e;
+    return err_wrap(why, e, "%.80s does not contain the current pool, %s", r->networks,
+                    pools_format_cidr(s->pools.networks, s->pools.networks_len, pool));
 }
 
 void net_free_network(struct network *n) {

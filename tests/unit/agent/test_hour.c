@@ -134,7 +134,16 @@ static void test_memory_is_bounded_and_a_tenant_pushes_out_its_own(void **state)
     struct series s;
     arena_init(&a, SERIES_BYTES);
     usage_ring_query(&h, &q, &a, &s);
-    assert_int_equal(s.answer.n_series, SERIES_MAX);
+    assert_int_equal(s.answer.n_series,
+                     SERIES_MAX_BEFORE); /* an older scheduler sent this request */
+    assert_true(s.answer.cut);
+    series_fini(&s);
+    arena_fini(&a);
+
+    q.max_series = SERIES_MAX;
+    arena_init(&a, SERIES_BYTES);
+    usage_ring_query(&h, &q, &a, &s);
+    assert_int_equal(s.answer.n_series, 1000);
     assert_true(s.answer.cut);
     series_fini(&s);
     arena_fini(&a);

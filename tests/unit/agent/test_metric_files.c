@@ -119,7 +119,7 @@ static void test_a_tenant_with_many_services_evicts_only_its_own(void **state) {
         snprintf(service, sizeof service, "s%d", i);
         add("acme@shop", service, NOW, 1);
     }
-    assert_int_equal(metric_files_prune(directory, clock_unix_ms()), 0);
+    assert_int_equal(metric_files_prune(directory, clock_unix_ms()), METRIC_FILES_MAX);
     assert_int_equal(read_hours("shop", 1).series, 1);
     assert_int_equal(read_hours("acme@", 1).series, METRIC_FILES_MAX - 1);
     assert_int_equal(metric_files_prune(directory, clock_unix_ms() + INT64_C(31) * 86400000), 0);

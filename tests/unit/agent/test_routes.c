@@ -56,7 +56,7 @@ static struct err expect_steps(struct view *v, const char *const has[static ROUT
     assert_int_equal(table_make(&t, &(Orlop__ViewService *){&v->service}, 1, &v->proxy), 0);
     t.lost = &v->lost;
     t.n_lost = v->lost != NULL;
-    assert_int_equal(route_diff_plan(&t, answers, &s), 0);
+    assert_int_equal(route_diff_plan(&t, ROUTE_DIFF_SMALL_BACKENDS, answers, &s), 0);
     for (size_t i = 0; i < s.commands.len; i++)
         if (!s.commands.data[i]) s.commands.data[i] = ';';
     assert_string_equal(buf_str(&s.commands), want);
@@ -168,7 +168,7 @@ static void test_routes_that_are_gone_make_room(void **state) {
     buf_init(&servers, 1 << 20);
     buf_init(&want, 1 << 20);
     buf_puts(&want, "add map routes shop.test/api/ none:plain:-:@;");
-    for (int i = 0; i < ROUTE_DIFF_BACKENDS; i++) {
+    for (int i = 0; i < ROUTE_DIFF_SMALL_BACKENDS; i++) {
         buf_printf(&servers, SERVER("b%d", "s", "1"), i);
         buf_printf(&want, "shutdown sessions server b%d/s;del server b%d/s;", i, i);
     }
@@ -191,8 +191,10 @@ static void test_servers_that_keep_connections_are_tried_in_turns(void **state) 
         char map[] = READY, none[] = "";
         struct route_diff s;
         size_t n = 0;
-        assert_int_equal(
-            route_diff_plan(&t, (char *[]){map, has, none, none, none, none, none, none}, &s), 0);
+        assert_int_equal(route_diff_plan(&t, ROUTE_DIFF_SMALL_BACKENDS,
+                                         (char *[]){map, has, none, none, none, none, none, none},
+                                         &s),
+                         0);
         for (size_t at = 0; at < s.commands.len; at += strlen(s.commands.data + at) + 1, n++)
             assert_int_equal(map_set(&tried, s.commands.data + at, &t), 0);
         assert_in_range(n, 1, ROUTE_DIFF_DELETIONS); /* after none there would be no next turn */
@@ -211,7 +213,10 @@ static void test_no_spelling_of_the_clients_address_is_passed_on(void **state) {
     struct buf text;
     (void) state;
     buf_init(&text, 1 << 20);
-    config_write(&(struct config){80, 443, {3, -1, 4, -1}, CONFIG_FILES_MAX, 5}, &text);
+    config_write(
+        &(struct config){80, 443, {3, -1, 4, -1}, CONFIG_FILES_MAX, 5, ROUTE_DIFF_BACKENDS}, &text);
+    assert_int_equal(buf_error(&text), 0);
+    assert_int_equal(config_count_backends(buf_str(&text)), ROUTE_DIFF_BACKENDS);
     for (size_t i = 0; i < array_len(lines); i++) assert_non_null(strstr(buf_str(&text), lines[i]));
     buf_fini(&text);
 }

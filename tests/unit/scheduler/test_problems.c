@@ -496,6 +496,28 @@ static void test_a_tenant_cannot_evict_the_audit_records_of_others(void **state)
     arena_fini(&a);
 }
 
+static void test_audit_records_expire_after_30_days_but_the_newest_stay(void **state) {
+    const int64_t minute_ms = 60000, minutes = 40 * 24 * 60;
+    ProtobufCBinaryData snapshot = {0};
+    (void) state;
+    for (int64_t i = 1; i <= minutes; i++) record("admin", "", i * minute_ms);
+    assert_int_equal(leader.audit.n, AUDIT_DAYS * 24 * 60 + 1);
+    assert_int_equal(leader.audit.dropped_ms, (minutes - 1) * minute_ms - AUDIT_RETENTION_MS);
+    assert_int_equal(audit_log_count_since(&leader.audit, (minutes - 9) * minute_ms), 10);
+
+    /* A record from a wrong clock evicts no more than two. */
+    record("admin", "", 100 * AUDIT_RETENTION_MS);
+    assert_int_equal(leader.audit.n, AUDIT_DAYS * 24 * 60);
+    assert_int_equal(journal_pack_snapshot(&leader, &snapshot), 0);
+    assert_int_equal(journal_restore(&follower, snapshot), 0);
+    mem_free(snapshot.data);
+    assert_int_equal(follower.audit.n, leader.audit.n);
+    assert_int_equal(follower.audit.dropped_ms, leader.audit.dropped_ms);
+
+    for (int64_t i = 1; i <= minutes; i++) record("admin", "", (100 + i) * AUDIT_RETENTION_MS);
+    assert_int_equal(leader.audit.n, AUDIT_RECORDS_MIN);
+}
+
 static void test_an_audit_target_is_bounded_and_cannot_be_forged(void **state) {
     Orlop__AppLifeRequest q = ORLOP__APP_LIFE_REQUEST__INIT;
     char text[AUDIT_TARGET_MAX], name[1000] = "a verb=x\n\xff", *names[] = {name, name, name, name};
@@ -517,6 +539,7 @@ static void test_an_audit_target_is_bounded_and_cannot_be_forged(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         TEST(test_a_tenant_cannot_evict_the_audit_records_of_others),
+        TEST(test_audit_records_expire_after_30_days_but_the_newest_stay),
         TEST(test_an_audit_target_is_bounded_and_cannot_be_forged),
         TEST(test_nodes),
         TEST(test_availability),

@@ -467,6 +467,43 @@ static void test_tenants_with_many_trees_keep_no_node_from_being_swept(void **st
     snap_gc_fini(&x);
 }
 
+static void test_a_store_with_very_many_trees_fits_one_request(void **state) {
+    enum { MANY = 100, PARTS = 2000 };
+    static Orlop__SnapPart parts[PARTS], *list[PARTS];
+    static char trees[PARTS][SNAPS_DIGEST_MAX], *holders[] = {"n"};
+    struct fixture *f = *state;
+    char name[16];
+    Orlop__Snap m = ORLOP__SNAP__INIT;
+    m.app = "shop";
+    m.name = name;
+    m.parts = list;
+    m.n_parts = PARTS;
+    add_node(f, "n", false);
+    for (unsigned i = 0; i < MANY; i++) {
+        snprintf(name, sizeof name, "s%u", i);
+        for (unsigned k = 0; k < PARTS; k++) {
+            orlop__snap_part__init(list[k] = &parts[k]);
+            snprintf(parts[k].tree = trees[k], SNAPS_DIGEST_MAX, "%032x%032x", i, k);
+            parts[k].nodes = holders;
+            parts[k].n_nodes = 1;
+        }
+        assert_int_equal(snaps__set(&f->state, &m), 0);
+    }
+
+    lead(f);
+    assert_int_equal(snaps__queue_node_for_gc(&f->state, "n"), 0);
+    snap_gc_tick(&x);
+    const Orlop__NodeSweepRequest *q = seen.request;
+    const ProtobufCBinaryData digests = q->large_store->trees;
+    assert_in_range(protobuf_c_message_get_packed_size(&q->base), 0, BUS_FRAME_MAX);
+    assert_int_equal(digests.len, MANY * PARTS * 32);
+    assert_int_equal(digests.data[digests.len - 17], MANY - 1);
+    assert_int_equal(digests.data[digests.len - 1], (PARTS - 1) & 0xff);
+    assert_true(q->n_busy == 1 && !*q->busy[0]); /* so an older node deletes nothing */
+    node_ends();
+    snap_gc_fini(&x);
+}
+
 int main(void) {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, tenancy_setup, tenancy_teardown)
     const struct CMUnitTest tests[] = {
@@ -480,6 +517,7 @@ int main(void) {
         TEST(test_an_import_goes_where_all_its_services_may),
         TEST(test_a_tenant_that_keeps_a_sweep_away_moves_few_times),
         TEST(test_tenants_with_many_trees_keep_no_node_from_being_swept),
+        TEST(test_a_store_with_very_many_trees_fits_one_request),
     };
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
     arena_fini(&seen.arena);

@@ -197,7 +197,7 @@ static void test_taken_node_leaves_room_for_the_figures_of_others(void **state) 
         members_must(w, ORLOP__METHOD__USAGE_HISTORY, &q.base,
                      &orlop__usage_history_answer__descriptor, &m);
         assert_int_equal(m->step_ms, SERIES_STEP_MS);
-        assert_true(m->n_series <= SERIES_MAX / 4);
+        assert_true(m->n_series <= series_max_for(SERIES_POINTS) / 4);
     }
 }
 

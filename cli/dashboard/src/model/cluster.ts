@@ -81,9 +81,9 @@ function take(rows: ReturnType<typeof noRows>, news: M.Overview) {
     if (status) rows.service.put(`${app}/${status.service}`, { ...status, app, image });
   for (const p of news.problems)
     rows.problem.put(
-      `${p.code}/${appOf(p)}/${p.service}/${p.node}`,
+      `${p.code}/${appOf(p)}/${p.service}/${p.node}${p.limit && `/${p.limit}`}`,
       p,
-      `${p.severity} ${p.app ? 1 : 0} ${subjectOf(p)} ${p.code}`,
+      `${p.severity} ${p.app ? 1 : 0} ${subjectOf(p)} ${p.code} ${p.limit}`,
     );
   for (const { kind, key } of news.gone) {
     const tenant = kind === "problem" && isOfTenant(rows.node) && rows.problem.list()[0]?.tenant;

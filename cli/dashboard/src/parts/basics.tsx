@@ -69,6 +69,11 @@ export function Failure({ error, old }: { error?: string; old?: unknown }) {
   );
 }
 
+/** For a list whose response had no room for COUNT more items. */
+export function Omitted({ count, what }: { count?: number; what: string }) {
+  return count ? <p class="muted">{`${count} ${what} are not shown.`}</p> : null;
+}
+
 /** Its words are the place's `q`. */
 export function Search({ what }: { what: string }) {
   const [search, setSearch] = useQuery("q");

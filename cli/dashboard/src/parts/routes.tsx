@@ -40,6 +40,7 @@ export function Routes({ app, news }: { app: string; news: string }) {
       <h2 id="routes">Routes</h2>
       <Failure error={error ?? statsError} old />
       <Failure error={missingNodes(stats)} />
+      <Failure error={stats?.truncated ? "request counts are incomplete: the app has too many routes" : ""} />
       <div class="card stack">
         {answer.routes.map(({ url, service, serving, trouble }) => (
           <div key={url}>

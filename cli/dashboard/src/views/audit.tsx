@@ -4,7 +4,7 @@ import { useMemo } from "preact/hooks";
 import type { AuditRecord } from "../link/messages";
 import { useAnswer } from "../link/poll";
 import { moment } from "../model/format";
-import { Failure, Head } from "../parts/basics";
+import { Failure, Head, Omitted } from "../parts/basics";
 import { type Column, Table } from "../parts/table";
 
 type Row = AuditRecord & { key: number };
@@ -25,6 +25,7 @@ export function Audit() {
     <>
       <Head title="Audit log" />
       <Failure error={error} old={answer} />
+      <Omitted count={answer?.omitted} what="older records" />
       {rows && <Table what="records" rows={rows} columns={COLUMNS} keyOf={(r) => String(r.key)} none="No records." />}
     </>
   );

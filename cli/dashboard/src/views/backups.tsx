@@ -5,7 +5,7 @@ import { useAnswer } from "../link/poll";
 import { seesNodes } from "../link/session";
 import { ago, bytes, moment } from "../model/format";
 import type { Status } from "../model/status";
-import { Empty, Facts, Failure, Head, State } from "../parts/basics";
+import { Empty, Facts, Failure, Head, Omitted, State } from "../parts/basics";
 import { type Column, Table } from "../parts/table";
 
 const EVERY_MS = 10_000;
@@ -102,6 +102,7 @@ export function Backups() {
       {seesNodes() && <ClusterBackup />}
       <h2>Snapshots</h2>
       <Failure error={error} old={answer} />
+      <Omitted count={answer?.omitted} what="older snapshots" />
       {answer && (
         <Table
           what="snapshots"

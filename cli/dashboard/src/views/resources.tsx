@@ -128,7 +128,9 @@ export function Volumes() {
 
 export function Secrets() {
   const { answer, error } = useAnswer("content-list", {}, EVERY_MS);
-  const note = "External secrets and configs. Values are not shown.";
+  const note = answer?.omitted
+    ? `${answer.omitted} more secrets and configs are not shown.`
+    : "External secrets and configs. Values are not shown.";
   return (
     <Store
       title="Secrets"

@@ -9,7 +9,7 @@ import { commitText } from "../model/history";
 import { href } from "../model/location";
 import type { Status } from "../model/status";
 import { type Action, ActionButton } from "../parts/action";
-import { Facts, Failure, Head, State } from "../parts/basics";
+import { Facts, Failure, Head, Omitted, State } from "../parts/basics";
 import { type Column, Table } from "../parts/table";
 import { Missing } from "./missing";
 
@@ -65,6 +65,7 @@ export function Sources() {
     <>
       <Head title="Sources" />
       <Failure error={error} old={answer} />
+      <Omitted count={answer?.omitted} what="more sources" />
       {answer && <Table what="sources" rows={answer.sources} columns={COLUMNS} keyOf={(s) => s.app} none={none} />}
     </>
   );
