@@ -162,11 +162,11 @@ static void test_the_network_pool_grows_around_the_virtual_ips(void **state) {
     f->state.pools.chosen = true;
     while (n < 819) assert_int_equal(deploy(f, n++, 0).code, 0);
     assert_string_equal(warnings_of_state(f), "");
-    while (n < 1024) assert_int_equal(deploy(f, n++, 0).code, 0);
+    while (n < 1023) assert_int_equal(deploy(f, n++, 0).code, 0); /* an update needs a spare */
     tenancy_expect(deploy(f, n, 0), -ENOSPC, "`orlop network pool`");
     assert_string_equal(
         warnings_of_state(f),
-        "networks: the cluster has 1024 of at most 1024 subnets of the network pool;");
+        "networks: the cluster has 1023 of at most 1024 subnets of the network pool;");
     pools_advise_on_growth(&f->state.pools, remedy, sizeof remedy);
     assert_non_null(strstr(remedy, "`orlop network pool 10.64.0.0/10`"));
 
