@@ -87,22 +87,39 @@ struct reader {
     metric_visit *visit;
     void *ctx;
     struct metric_sums points[SERIES_LONG_POINTS];
-    struct {
-        struct header header;
-        struct record records[SERIES_LONG_STEPS];
-    } file;
+    struct header header;
+    struct record records[SERIES_LONG_STEPS];
 };
+
+/* Returns how many of the COUNT records from position FIRST the file has. */
+static size_t read_records(int fd, size_t first, size_t count, struct record *ret) {
+    const ssize_t len =
+        pread(fd, ret, count * sizeof *ret, (off_t) (sizeof(struct header) + first * sizeof *ret));
+    return len < 0 ? 0 : (size_t) len / sizeof *ret;
+}
+
+/* Reads only the window's part of the ring, which may wrap around its end. */
+static size_t read_window(struct reader *r, int fd) {
+    const struct series_window *w = r->window;
+    if (w->since > w->until) return 0;
+    const size_t count = (size_t) MIN(w->until - w->since + 1, SERIES_LONG_STEPS);
+    const size_t first = (size_t) (w->since % SERIES_LONG_STEPS);
+    const size_t before_end = MIN(count, SERIES_LONG_STEPS - first);
+
+    const size_t n = read_records(fd, first, before_end, r->records);
+    return count == before_end ? n : n + read_records(fd, 0, count - before_end, r->records + n);
+}
 
 static void read_series(struct reader *r, const char *name, const char *app) {
     const struct series_window *w = r->window;
-    struct header *h = &r->file.header;
+    struct header *h = &r->header;
     bool any = false;
     auto_fd int fd = openat(r->directory, name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
-    const ssize_t len = fd < 0 ? -1 : fd_read_full(fd, &r->file, sizeof r->file);
+    const ssize_t len = fd < 0 ? -1 : fd_read_full(fd, h, sizeof *h);
     if (len < (ssize_t) sizeof *h || memcmp(h->magic, magic, sizeof magic) != 0) return;
     memset(r->points, 0, sizeof r->points);
-    for (size_t i = 0; i < ((size_t) len - sizeof *h) / sizeof(struct record); i++) {
-        const struct record *one = &r->file.records[i];
+    for (size_t i = 0, n = read_window(r, fd); i < n; i++) {
+        const struct record *one = &r->records[i];
         if (!one->samples || one->step < w->since || one->step > w->until) continue;
         const struct metric_sums sums = record_to_sums(one);
         metric_sums_add(&r->points[(one->step - w->first) / w->factor], &sums);
@@ -123,7 +140,7 @@ int metric_files_read(int directory, const char *app, const struct series_window
     r->window = w;
     r->visit = visit;
     r->ctx = ctx;
-    make_header_and_file_name((struct metric_key){"", "", ""}, &r->file.header, name);
+    make_header_and_file_name((struct metric_key){"", "", ""}, &r->header, name);
     read_series(r, name, "");
     auto_dir DIR *d = app ? fd_entries(directory) : NULL;
     if (app && !d) return -errno;

@@ -67,6 +67,8 @@ static void store_usage_samples(struct history *h) {
         p = usage_point_from_counters(t->values, map_get(&known, t->sandbox), of_task, seconds);
         store_point(h, t->app, t->service, t->slot, &p);
     }
+    core_set_limit_usage(h->core, NODE_LIMIT_REPLICA_SERIES, map_len(&h->hour.rows),
+                         USAGE_RING_ROWS);
     map_fini(&known);
     counters_fini(before);
     *before = (struct counters){0};

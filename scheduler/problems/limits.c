@@ -41,6 +41,9 @@ static const struct limit_def node_limits[NODE_LIMIT__COUNT] = {
     [NODE_LIMIT_ROUTE_SERIES] = {"route-metrics", "metric series of routes",
                                  "rename routes less often; at the limit, NODE deletes the series "
                                  "that were updated least recently"},
+    [NODE_LIMIT_REPLICA_SERIES] =
+        {"replica-metrics", "metric series of the last hour",
+         "run fewer containers on NODE; at the limit, the charts of the last hour lack some"},
     [NODE_LIMIT_PORTS] = {"ports", "published ports",
                           "publish smaller port ranges, or replace ports with routes"},
 };

@@ -95,7 +95,7 @@ static void test_refusals_have_their_code(void **state) {
     assert_int_equal(verb(r, "exec -p shop -t web sh"), EXIT_USAGE);
     assert_int_equal(verb(r, "dev --keep"), EXIT_USAGE);
     assert_int_equal(verb(r, "dev --nodes 0"), EXIT_USAGE);
-    assert_int_equal(verb(r, "dev --nodes 10"), EXIT_USAGE);
+    assert_int_equal(verb(r, "dev --nodes 65"), EXIT_USAGE);
     assert_int_equal(verb(r, "dev --nodes 3 --stop"), EXIT_USAGE);
     assert_int_equal(verb(r, "dev --kill node1 --revive node1"), EXIT_USAGE);
     assert_int_equal(verb(r, "node drain"), EXIT_USAGE);

@@ -47,9 +47,10 @@ static struct err make_secret(struct fixture *f, char *tenant_name, int number, 
 static void test_a_tenant_has_its_share_of_the_store(void **state) {
     struct fixture *f = *state;
     enum { LEN = CHECK_CONTENT_BYTES, EACH = 4 };
-    char *const who[] = {"a", "b", "c", "d", "e", "f", "g", "h"};
+    char who[32][4];
     int refused = 0;
     for (size_t i = 0; i < array_len(who); i++) {
+        snprintf(who[i], sizeof who[i], "t%zu", i);
         assert_int_equal(tenancy_set(f, tenancy_tenant(who[i]), true).code, 0);
         for (int k = 0; k < EACH && !refused; k++) refused = make_secret(f, who[i], k, LEN).code;
         struct err why = make_secret(f, who[i], EACH, LEN);
