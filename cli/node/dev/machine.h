@@ -10,8 +10,7 @@
 #include "cli/core/cli.h"
 
 enum {
-    MACHINES_MAX = 64, /* the bits of a mask in ports.c */
-
+    MACHINES_MAX = 64,      /* the bits of a mask in ports.c */
     MACHINES_SCHEDULERS = 3 /* the first ones */
 };
 
