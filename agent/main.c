@@ -47,6 +47,7 @@
 #include "agent/wiring.h"
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
+#include "proto/base/image_name.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/timer.h"
@@ -432,9 +433,10 @@ static Orlop__MemoryShortage *report_memory(void *ctx) {
 }
 
 static void report_storage(void *ctx, Orlop__Heartbeat *h) {
-    const struct agent *a = ctx;
+    struct agent *a = ctx;
     h->wants_collection = a->image_requests && agent_images_wants_collection(a->image_requests);
-    h->image_names = (uint32_t) image_store_count_names(a->images);
+    core_set_limit_usage(&a->core, NODE_LIMIT_IMAGE_NAMES, image_store_count_names(a->images),
+                         IMAGE_NAMES_MAX);
     h->disk_stalled_ms = disk_probe_stalled_ms(&a->core.paths);
 }
 

@@ -44,7 +44,7 @@ struct asession_ops {
     Orlop__VolumeReport *(*volumes)(void *ctx);
     /* May be NULL. As memory_watch_report. */
     Orlop__MemoryShortage *(*memory)(void *ctx);
-    /* May be NULL. Sets the fields about garbage collection, images and a stalled disk. */
+    /* May be NULL. Sets the fields about garbage collection and a stalled disk, and updates the core's limits. */
     void (*storage)(void *ctx, Orlop__Heartbeat *h);
     /* May be NULL. As aroutes_status. */
     Orlop__ProxyStatus *(*proxy)(void *ctx);

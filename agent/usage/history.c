@@ -67,6 +67,8 @@ static void store_usage_samples(struct history *h) {
         p = usage_point_from_counters(t->values, map_get(&known, t->sandbox), of_task, seconds);
         store_point(h, t->app, t->service, t->slot, &p);
     }
+    core_set_limit_usage(h->core, NODE_LIMIT_REPLICA_SERIES, map_len(&h->hour.rows),
+                         USAGE_RING_ROWS);
     map_fini(&known);
     counters_fini(before);
     *before = (struct counters){0};
@@ -125,7 +127,8 @@ int history_new(struct core *core, struct history **ret) {
     struct history *h = mem_zalloc(sizeof *h);
     if (!h) return -ENOMEM;
     h->core = core;
-    h->month = core_require_alloc(metric_store_new(core, "usage", NULL, NULL));
+    h->month =
+        core_require_alloc(metric_store_new(core, "usage", NODE_LIMIT_SERVICE_SERIES, NULL, NULL));
     h->now = &h->both[0];
     h->before = &h->both[1];
     h->hour.step_ms = series_step_ms();

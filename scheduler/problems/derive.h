@@ -29,7 +29,8 @@ struct finding {
     enum problem_kind kind;
     const char *node; /* the subject is a node, a service, or with neither the cluster */
     const struct service *service;
-    const char *app; /* instead of a service: an app that need not exist; for cluster_problems */
+    const char *app;   /* instead of a service: an app that need not exist; for cluster_problems */
+    const char *limit; /* for PROBLEM_LIMIT_NEAR: its name */
     const char *severity; /* NULL: that of its kind */
     int64_t since_ms;     /* 0: the time at which it is first found */
     int64_t delay_ms;
@@ -48,7 +49,8 @@ struct node_facts {
     int64_t cert_until_s;
     const char *disk_users; /* the largest apps on a nearly full disk; NULL or "": unknown */
     uint64_t disk_stalled_ms;
-    const char *memory_shortage; /* see memory_shortage_describe */
+    const char *memory_shortage;      /* see memory_shortage_describe */
+    const struct limit_usage *limits; /* by enum node_limit */
     const Orlop__PathFault *path_faults;
     size_t n_path_faults;
 };

@@ -5,6 +5,7 @@
 
 #include "proto/base/disk.h"
 #include "proto/model/memory_shortage.h"
+#include "proto/model/node_limits.h"
 #include "proto/model/node_path.h"
 #include "scheduler/core/sched.h"
 #include "view_shared.h"
@@ -90,10 +91,10 @@ struct agent {
     uint64_t memory_used_bytes;
     struct disk_space disk, volumes_disk;
     char memory_shortage[MEMORY_SHORTAGE_TEXT_MAX];
-    bool clock_known; /* these three as in struct agents_info */
+    struct limit_usage limits[NODE_LIMIT__COUNT]; /* those that are nearly reached */
+    bool clock_known;                             /* these three as in struct agents_info */
     int64_t clock_skew_ms, cert_until_s;
     uint64_t disk_stalled_ms;
-    uint32_t image_names;
     struct agents_disk_users disk_users;
     int64_t collected_ms;            /* monotonic: its last garbage collection; 0: none */
     enum disk_level collected_level; /* of its disk then */

@@ -284,7 +284,7 @@ struct agents_info agents_info_of(const struct agents *a, const char *node) {
         .memory_shortage = g->memory_shortage,
         .disk_users = g->disk_users.text,
         .disk_stalled_ms = g->disk_stalled_ms,
-        .image_names = g->image_names,
+        .limits = g->limits,
     };
 }
 

@@ -18,8 +18,8 @@ struct agents_info {
     struct disk_space disk, volumes_disk; /* from its last heartbeat; zeros: unknown */
     const char *memory_shortage;          /* likewise; NULL or "": none */
     const char *disk_users;               /* NULL or "": unknown */
-    uint64_t disk_stalled_ms;             /* this and the next: see Heartbeat */
-    uint32_t image_names;
+    uint64_t disk_stalled_ms;             /* see Heartbeat */
+    const struct limit_usage *limits;     /* likewise, by enum node_limit; may be NULL */
 };
 
 must_use int agents_new(struct sched *s, struct agents **ret);

@@ -158,7 +158,7 @@ int image_holders_visit(const struct state *s, unsigned kinds, image_holder_visi
 
     visit_containers(&w, s);
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &app);) visit_app(&w, app);
-    STATE_FEATURES_NOTIFY(visit_saved_apps, s, visit_snapshot, &w);
+    if (wants(&w, HOLDER_SNAPSHOT)) STATE_FEATURES_NOTIFY(visit_saved_apps, s, visit_snapshot, &w);
     visit_templates(&w, s);
     visit_removed_apps(&w, s);
     visit_next_deployments(&w, s);
