@@ -1,0 +1,130 @@
+# Sourced by the parts `apps` and `nodes` of tests/bench/growth: a cluster with many apps, and the cost of updating one of them.
+#
+# Each app has a route, a volume, a secret, a config, a health check every 30 s, and two or three containers. An update changes the
+# config, which replaces the web container. Its cost is the CPU time of the client, and of all nodes' daemons and their child
+# programs, from `orlop up` until 1.5 s after it returns, which includes the agents' delayed cleanup. What the same processes use
+# while idle, measured over 30 s, is subtracted. Each figure is the median of nine updates. Needs root, HAProxy and `busybox`.
+# shellcheck shell=bash
+# shellcheck disable=SC2154 # variables of lib.sh
+export ORLOP_BUILD=$build
+# shellcheck source=tests/lib/cluster.sh
+. "$bench_dir/../lib/cluster.sh"
+updates=9 idle_s=30 settle_s=1.5 parallel_deployments=4
+cd "$test_dir" || exit 1
+o() { on 1 orlop "$@" </dev/null; }
+
+# --- meters ---
+
+cgroup_root=$(findmnt -nt cgroup2 -o TARGET | head -n 1)
+own_cgroup=$cgroup_root$(sed -n 's/^0:://p' /proc/self/cgroup)
+meter=$cgroup_root/${test_dir##*/}-meter
+mkdir "$meter" || fail "cannot create a cgroup"
+test_cleanup() { echo $$ >"$own_cgroup/cgroup.procs" && wait_until 20 rmdir "$meter"; }
+
+# metered COMMAND...: counts its CPU time, and that of the daemons that it starts. Containers have their own cgroups.
+metered() {
+    echo $BASHPID >"$meter/cgroup.procs"
+    "$@"
+    echo $BASHPID >"$own_cgroup/cgroup.procs"
+}
+# Prints the time in seconds, the CPU milliseconds so far, and the KiB that the machines have sent.
+read_meters() {
+    awk -v now="$EPOCHREALTIME" '$1 == "usage_usec" {cpu = $2} $1 ~ /^m[0-9]+:$/ {sent += $2}
+        END {printf "%s %.3f %.3f\n", now, cpu / 1000, sent / 1024}' "$meter/cpu.stat" /proc/self/net/dev
+}
+# consumption COMMAND...: prints the differences of read_meters.
+consumption() {
+    local before
+    before=$(read_meters)
+    "$@" >&2
+    echo "$before $(read_meters)" | awk '{print $4 - $1, $5 - $2, $6 - $3}'
+}
+
+# --- apps ---
+
+# write_app NAME VERSION REPLICAS-OF-WORKER
+write_app() {
+    mkdir -p "apps/$1"
+    echo "key of $1" >"apps/$1/key"
+    yes "version $2" | head -n 100 >"apps/$1/settings"
+    cat >"apps/$1/compose.yaml" <<YAML
+x-common: &common {image: busybox, restart: unless-stopped, stop_signal: SIGKILL}
+services:
+  db: {<<: *common, command: [sleep, 1000d], volumes: ["data:/data"]}
+  worker: {<<: *common, command: [sleep, 1000d], scale: $3}
+  web:
+    <<: *common
+    command: [httpd, -f, -h, /etc]
+    secrets: [key]
+    configs: [settings]
+    depends_on: [db]
+    healthcheck: {test: [CMD, "true"], interval: 30s, start_period: 60s, start_interval: 200ms}
+    deploy: {update_config: {monitor: 1ms, order: start-first}}
+    x-orlop: {route: "http://$1.test:80"}
+volumes: {data: }
+secrets: {key: {file: key}}
+configs: {settings: {file: settings}}
+YAML
+}
+deploy() { o -f "apps/$1/compose.yaml" up >"apps/$1/log" 2>&1 || fail "cannot deploy $1: $(cat "apps/$1/log")"; }
+
+# deploy_every STEP FIRST END
+deploy_every() {
+    local i
+    for ((i = $2; i < $3; i += $1)); do
+        write_app "app$i" 0 $((i % 2))
+        deploy "app$i"
+    done
+}
+apps=0
+grow_to_apps() {
+    local i pids=()
+    for ((i = 0; i < parallel_deployments; i++)); do
+        deploy_every $parallel_deployments $((apps + i)) "$1" &
+        pids+=($!)
+    done
+    for i in "${pids[@]}"; do wait "$i" || exit 1; done
+    apps=$1
+}
+
+remove_apps() {
+    while ((apps > 0)); do expect_code 0 o -p "app$((--apps))" down --volumes; done
+}
+
+grow_to_nodes() {
+    local m
+    for ((m = ${#machines[@]} + 1; m <= $1; m++)); do
+        machine_on $m
+        metered machine_join $m node
+    done
+    wait_until 120 cluster_is "$1" 3 || fail "the nodes do not come up: $(o node ls)"
+}
+
+prepare_cluster() {
+    expect_code 0 o image import "$images/busybox.tar" busybox
+    expect_code 0 o route set --node m1
+}
+
+# --- measurements ---
+
+version=0
+update_and_settle() {
+    metered deploy app0
+    sleep $settle_s
+}
+# measure_update NAME: sets cpu_ms.
+measure_update() {
+    local i idle
+    idle=$(consumption sleep $idle_s)
+    for ((i = 0; i < updates; i++)); do
+        write_app app0 $((++version)) 0
+        echo "$idle $(consumption update_and_settle)"
+    done >"$1.samples"
+    awk 'NF != 6 {exit 1}' "$1.samples" || fail "an update has failed"
+
+    cpu_ms=$(awk '{printf "%.0f\n", $5 - $4 * $2 / $1}' "$1.samples" | median)
+    figure "growth.update-$1" "$cpu_ms" ms
+    figure "growth.update-$1-sent" "$(awk '{printf "%.0f\n", $6 - $4 * $3 / $1}' "$1.samples" | median)" KiB
+    echo "   with idle work: $(awk '{printf "%.0f\n", $5}' "$1.samples" | median) ms;" \
+        "idle: $(awk '{printf "%.1f", $2 / $1}' <<<"$idle") ms/s"
+}
