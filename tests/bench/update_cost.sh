@@ -60,7 +60,7 @@ services:
     depends_on: [db]
     healthcheck: {test: [CMD, "true"], interval: 30s, start_period: 60s, start_interval: 200ms}
     deploy: {update_config: {monitor: 1ms, order: start-first}}
-    x-orlop: {route: "http://$1.test:80"}
+    x-orlop: {route: "http://$1.test"}
 volumes: {data: }
 secrets: {key: {file: key}}
 configs: {settings: {file: settings}}
@@ -108,8 +108,11 @@ prepare_cluster() {
 # --- measurements ---
 
 version=0
+# The client joins the meter last, so that the shell's own work is not counted.
 update_and_settle() {
-    metered deploy app0
+    # shellcheck disable=SC2016 # for the inner shell
+    on 1 sh -c 'echo $$ >"$0" && exec orlop -f apps/app0/compose.yaml up' "$meter/cgroup.procs" \
+        </dev/null >apps/app0/log 2>&1 || fail "cannot update app0: $(cat apps/app0/log)"
     sleep $settle_s
 }
 # measure_update NAME: sets cpu_ms.
