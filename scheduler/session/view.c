@@ -29,6 +29,8 @@ enum { FEW_SLOTS = 2 }; /* with slot 0: one replica is not worth a log of its ch
 /* One message under way. Objects are borrowed from the state until it is packed. */
 struct build {
     const struct view_request *r;
+    uint64_t since; /* delta: the node has all changes up to this index that concern it */
+    struct view_scope_change scope;
     struct list *parts;
     struct arena arena;
     Orlop__Wanted w;
@@ -415,12 +417,11 @@ static void add_short_id(struct build *b, Orlop__ViewService *out, const struct 
     if (t) add_alias(b, out, arena_strndup(&b->arena, task_container(t, id), SHORT_ID_LEN));
 }
 
-static void add_on_network(struct build *b, const struct service *svc, const struct vip *v,
-                           bool is_entry) {
+static void add_on_network(struct build *b, const struct service *svc, const struct vip *v) {
     const struct state *s = b->r->s;
     const struct spec *spec;
     const struct spec_service *def = speaker(svc, &spec);
-    bool joins = false;
+    bool joins = false, is_entry = v->network == serving_inbound_network(svc, b->r->node);
     make_room(b);
     Orlop__ViewService *out = fresh(b, &orlop__view_service__descriptor);
     if (!out) return;
@@ -479,29 +480,56 @@ static void add_fact(struct build *b, const struct service *svc) {
     PUSH(b, facts, n_facts, out);
 }
 
-static void add_services(struct build *b) {
+static bool is_in_scope(const struct build *b, uint32_t network) {
+    return view_scope_has(&b->r->sent->scope, network);
+}
+
+static void add_changed_services(struct build *b) {
     const struct list *head = &b->r->s->services_changed;
     struct list *it = head->next;
     if (!b->r->full) {
-        uint64_t since = b->r->checked > b->r->from ? b->r->checked : b->r->from;
         it = head->prev;
-        while (it != head && list_entry(it, struct service, changed)->ver > since) it = it->prev;
+        while (it != head && list_entry(it, struct service, changed)->ver > b->since) it = it->prev;
         it = it->next;
     }
     for (; it != head && !b->error; it = it->next) {
         const struct service *svc = list_entry(it, struct service, changed);
-        uint32_t entry = serving_inbound_network(svc, b->r->node);
         for (size_t i = 0; i < svc->n_vips; i++)
-            add_on_network(b, svc, &svc->vips[i], svc->vips[i].network == entry);
+            if (is_in_scope(b, svc->vips[i].network)) add_on_network(b, svc, &svc->vips[i]);
         add_fact(b, svc);
     }
 }
 
+static void add_unchanged_services(struct build *b, const struct network *n) {
+    const struct service *svc;
+    for (size_t i = 0; !b->error && (svc = index_next(&n->services, &i));)
+        for (size_t k = 0; svc->ver <= b->since && k < svc->n_vips; k++)
+            if (svc->vips[k].network == n->id) add_on_network(b, svc, &svc->vips[k]);
+}
+
+static void add_services(struct build *b) {
+    const struct network *n;
+    add_changed_services(b);
+    for (size_t i = 0; !b->r->full && (n = index_next(&b->scope.added, &i));)
+        add_unchanged_services(b, n);
+}
+
 static void add_networks(struct build *b) {
+    if (!b->scope.added.n && b->r->s->networks_ver <= b->since) return;
     list_each (it, &b->r->s->networks_changed) {
         const struct network *n = list_entry(it, struct network, changed);
-        if (b->r->full || n->ver > b->r->from) add_network(b, n);
+        if (index_get(&b->scope.added, n->id) || (n->ver > b->since && is_in_scope(b, n->id)))
+            add_network(b, n);
     }
+}
+
+static void update_scope(struct build *b) {
+    const struct view_scope_query q = {.node = b->r->node,
+                                       .shared = b->r->shared,
+                                       .runs_proxy = b->w.proxy != NULL,
+                                       .full = b->r->full,
+                                       .since = b->since};
+    if (view_scope_update(&b->r->sent->scope, &q, &b->scope) < 0) b->error = -ENOMEM;
 }
 
 /* --- peers ----------------------------------------------------------------------------------- */
@@ -546,12 +574,39 @@ static void add_peers(struct build *b) {
     const struct list *head = &b->r->s->nodes_changed;
     for (struct list *it = head->prev; it != head && !b->error; it = it->prev) { /* newest first */
         const struct node *n = list_entry(it, struct node, changed);
-        if (!b->r->full && n->ver <= b->r->from) return;
+        if (!b->r->full && n->ver <= b->since) return;
         add_peer(b, n);
     }
 }
 
 /* --- what is gone ---------------------------------------------------------------------------- */
+
+static void add_service_gone(struct build *b, uint64_t view_id) {
+    index_del(&b->r->sent->places, view_id);
+    make_room(b);
+    PUSH(b, services_gone, n_services_gone, view_id);
+}
+
+static void add_network_gone(struct build *b, uint32_t id) {
+    make_room(b);
+    PUSH(b, networks_gone, n_networks_gone, id);
+}
+
+/* To the node, a network that it no longer needs is the same as a deleted one. */
+static void add_dropped_networks(struct build *b) {
+    const struct network *n;
+    const struct service *svc;
+    for (size_t i = 0; (n = index_next(&b->scope.dropped, &i));) {
+        for (size_t k = 0; (svc = index_next(&n->services, &k));)
+            add_service_gone(b, state_view_id(svc, n->id));
+        add_network_gone(b, n->id);
+    }
+}
+
+static bool was_in_scope(const struct build *b, uint32_t network) {
+    return index_get(&b->scope.dropped, network) ||
+           (is_in_scope(b, network) && !index_get(&b->scope.added, network));
+}
 
 static void add_tomb(struct build *b, const struct tomb *t) {
     switch (t->kind) {
@@ -562,15 +617,13 @@ static void add_tomb(struct build *b, const struct tomb *t) {
         break;
     case TOMB_SERVICE:
         if (index_get(&b->sent_services, t->id)) return; /* it is back */
-        index_del(&b->r->sent->places, t->id);
         view_shared_drop_endpoint_log(b->r->shared, t->id);
-        make_room(b);
-        PUSH(b, services_gone, n_services_gone, t->id);
+        if (was_in_scope(b, state_view_network(t->id))) add_service_gone(b, t->id);
         break;
     case TOMB_NETWORK:
         if (state_network(b->r->s, (uint32_t) t->id)) return;
-        make_room(b);
-        PUSH(b, networks_gone, n_networks_gone, (uint32_t) t->id);
+        /* The tombstones of its services came earlier. */
+        if (index_del(&b->r->sent->scope.networks, t->id)) add_network_gone(b, (uint32_t) t->id);
         break;
     case TOMB_NODE:
         if (state_node(b->r->s, t->name)) return;
@@ -585,7 +638,7 @@ static void add_tomb(struct build *b, const struct tomb *t) {
 }
 
 static void add_gone(struct build *b) {
-    uint64_t since = b->r->full ? b->r->acked : b->r->from;
+    uint64_t since = b->r->full ? b->r->acked : b->since;
     const struct list *head = &b->r->s->tombs;
     struct list *at = head->prev;
     while (!b->r->full && at != head && list_entry(at, struct tomb, link)->idx > since)
@@ -617,22 +670,29 @@ enum view_news view_news(const struct state *s, const struct node *node, uint64_
 }
 
 int view_build(const struct view_request *r, struct list *parts, bool *ret_any) {
-    if (!r->full && r->from < r->s->tombs_since) return -ESTALE;
-    struct build b = {
-        .r = r, .parts = parts, .first = true, .any = features_changed(r->s, r->from)};
+    uint64_t since = r->checked > r->from ? r->checked : r->from;
+    if (!r->full && since < r->s->tombs_since) return -ESTALE;
+    struct build b = {.r = r,
+                      .since = since,
+                      .parts = parts,
+                      .first = true,
+                      .any = features_changed(r->s, since)};
     if (r->full) view_sent_fini(r->sent);
-    if (r->full) view_shared_begin_full_sync(r->shared);
     arena_init(&b.arena, PART_BUDGET);
     open_part(&b);
+    update_scope(&b);
     add_peers(&b);
     add_networks(&b); /* before what refers to them, should the set come in parts */
     add_services(&b);
     add_tasks(&b);
     add_gone(&b);
+    add_dropped_networks(&b);
     if (b.any || r->full) close_part(&b, false);
-    if (r->full && sees_as_others(r->node)) view_shared_drop_unused_logs(r->shared);
+    if (r->full) view_shared_drop_unused_logs(r->shared, r->s);
     arena_fini(&b.arena);
     index_fini(&b.sent_services);
+    index_fini(&b.scope.added);
+    index_fini(&b.scope.dropped);
     if (b.error) view_free_parts(parts);
     *ret_any = b.any || r->full;
     return b.error;

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Builds a node's view: its tasks, and the cluster's networks, services and completed one-shot services, as of one
- * log index. A delta contains the objects that changed after the last index sent. Updates are split at
+/* Builds a node's view: its tasks, the networks that it needs (view_scope.h) with their services, and the cluster's
+ * nodes and completed one-shot services, as of one log index.
+ * A delta contains the objects that changed after the last index sent. Updates are split at
  * VIEW_PART_BYTES, but never within an object (see Wanted.more). Loop thread only. */
 #ifndef ORLOP_SCHEDULER_SESSION_VIEW_H
 #define ORLOP_SCHEDULER_SESSION_VIEW_H
 
+#include "view_scope.h"
 #include "view_shared.h"
 
 enum { VIEW_PART_BYTES = 512 << 10 };
@@ -19,11 +21,13 @@ struct view_part {
 struct view_sent {
     struct map facts;    /* completed one-shot services, as "app/service" */
     struct index places; /* view ID -> position in that service's endpoint change log */
+    struct view_scope scope;
 };
 
 static inline void view_sent_fini(struct view_sent *v) {
     map_fini(&v->facts);
     index_fini(&v->places);
+    view_scope_fini(&v->scope);
 }
 
 struct view_request {
@@ -40,7 +44,7 @@ struct view_request {
 
 enum view_news {
     VIEW_NEWS_NONE,
-    VIEW_NEWS_OTHERS, /* changes that all nodes receive */
+    VIEW_NEWS_OTHERS, /* changes that may concern any node */
     VIEW_NEWS_OWN,    /* of its tasks */
 };
 

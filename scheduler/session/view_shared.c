@@ -6,7 +6,9 @@
 
 #include "proto/base/mem.h"
 #include "proto/model/endpoints.h"
+#include "proto/model/value.h"
 #include "scheduler/state/network/blocks.h"
+#include "scheduler/state/rules.h"
 #include "serving.h"
 
 enum { BYTES_MAX = 64 << 20, LOG_SLACK_BYTES = 256, ENDPOINT_BYTES = 20, PLACE_BITS = 27 };
@@ -22,7 +24,6 @@ struct told {
 struct log {
     uint64_t id, number;
     uint64_t idx;      /* changes are complete up to this index */
-    uint64_t full_set; /* the last full task set that used this log */
     struct told *told; /* as of IDX, in the order of the service's tasks */
     size_t n_told;
     struct buf changes;
@@ -133,7 +134,6 @@ int view_shared_endpoints(struct view_shared *v, const struct service *svc, uint
                           uint64_t *place, Orlop__ViewService *out) {
     struct log *l = get_endpoint_log(v, state_view_id(svc, network));
     if (!l) return -ENOMEM;
-    l->full_set = v->full_sets;
     bool has_all = l->idx == svc->app->state->applied_idx ||
                    (l->number && l->idx >= svc->ver && *place >> PLACE_BITS == l->number);
     int r = has_all ? 0 : update_endpoint_log(v, l, svc, network);
@@ -152,17 +152,57 @@ void view_shared_drop_endpoint_log(struct view_shared *v, uint64_t id) {
     free_log(index_del(&v->services, id));
 }
 
-void view_shared_begin_full_sync(struct view_shared *v) {
-    v->full_sets++;
-}
-
-void view_shared_drop_unused_logs(struct view_shared *v) {
+void view_shared_drop_unused_logs(struct view_shared *v, const struct state *s) {
     const struct log *l;
     for (size_t i = 0; (l = index_next(&v->services, &i));) {
-        if (l->full_set == v->full_sets) continue;
+        const struct network *n = state_network(s, state_view_network(l->id));
+        if (n && index_get(&n->services, state_view_service(l->id))) continue;
         view_shared_drop_endpoint_log(v, l->id);
         i--; /* the deletion may have moved another entry here */
     }
+}
+
+/* --- networks that all nodes need ------------------------------------------------------------ */
+
+/* Connections through other nodes last until their task stops, even if the service no longer wants the port. */
+static bool publishes_ports(const struct service *svc) {
+    const struct spec_service *wanted = rule_wanted(svc);
+    if (wanted && wanted->def->n_ports) return true;
+    list_each (it, &svc->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        if (t->holds && t->def->def->n_ports) return true;
+    }
+    return false;
+}
+
+static bool concerns_all_nodes(const struct state *s, const struct network *n) {
+    /* A node isolates the whole pool. It would take an unknown subnet outside it for the internet. */
+    if (!value_subnets_overlap(n->subnet, n->prefix_len, s->pools.networks, s->pools.networks_len))
+        return true;
+    /* Nodes report their IPv6 addresses, which tenants must not reach, only if they know such a network. */
+    if (n->ipv6) return true;
+    /* Any container's `dns` may name a static address. */
+    if (n->reserved.n) return true;
+
+    /* Every node serves every published port. */
+    const struct service *svc;
+    for (size_t i = 0; (svc = index_next(&n->services, &i));)
+        if (publishes_ports(svc)) return true;
+    return false;
+}
+
+bool view_shared_concerns_all_nodes(struct view_shared *v, const struct state *s,
+                                    const struct network *n) {
+    static char all, some;
+    if (v->audiences_idx != s->applied_idx) index_fini(&v->audiences);
+    v->audiences_idx = s->applied_idx;
+
+    char *audience = index_get(&v->audiences, n->id);
+    if (!audience) {
+        audience = concerns_all_nodes(s, n) ? &all : &some;
+        (void) !index_set(&v->audiences, n->id, audience); /* only a cache */
+    }
+    return audience == &all;
 }
 
 /* --- routes ---------------------------------------------------------------------------------- */
@@ -260,5 +300,6 @@ void view_shared_fini(struct view_shared *v) {
     struct log *l;
     for (size_t i = 0; (l = index_next(&v->services, &i));) free_log(l);
     index_fini(&v->services);
+    index_fini(&v->audiences);
     forget_routes(v);
 }

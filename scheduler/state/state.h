@@ -224,6 +224,7 @@ struct network {
     uint32_t next_host;    /* where the search for a free address starts */
     size_t n_users;        /* addresses and VIPs held in it */
     struct index reserved; /* static address -> struct service */
+    struct index services; /* ID -> struct service, for those that have a struct vip in it */
     struct index blocks;   /* per-node address blocks: blocks.h */
     struct list app_link, changed;
     uint64_t ver; /* log index of the last change that nodes must see */
@@ -473,6 +474,12 @@ static inline const struct spec_service *state_def_in(const struct spec *p,
 /* Id of a service on one of its networks in views. */
 static inline uint64_t state_view_id(const struct service *svc, uint32_t network) {
     return svc->id << 32 | network;
+}
+static inline uint32_t state_view_network(uint64_t view_id) {
+    return (uint32_t) view_id;
+}
+static inline uint64_t state_view_service(uint64_t view_id) {
+    return view_id >> 32;
 }
 
 /* "<app>-<service>-<slot>", without the tenant prefix. */

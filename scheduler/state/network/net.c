@@ -348,6 +348,7 @@ void net_free_network(struct network *n) {
     list_del(&n->app_link);
     list_del(&n->changed);
     index_fini(&n->reserved);
+    index_fini(&n->services);
     blocks_fini(n);
     arena_fini(&n->arena);
     mem_free(n->left_by);
@@ -654,6 +655,7 @@ int net_drop_vips(struct state *s, struct service *svc,
             continue;
         }
         let_rest(s, 0, v.address, s->applied_idx, svc->app->spec->app->tenant);
+        index_del(&state_network(s, v.network)->services, svc->id);
         r = state__add_tombstone(s, TOMB_SERVICE, state_view_id(svc, v.network), NULL, NULL);
         if (!r) r = leave(s, state_network(s, v.network));
     }
@@ -667,6 +669,7 @@ static int add_vip(struct state *s, struct service *svc, struct network *n) {
     struct vip *v = mem_resize(svc->vips, svc->n_vips + 1, sizeof *v);
     if (!v) return -ENOMEM;
     svc->vips = v;
+    if (index_set(&n->services, svc->id, svc) < 0) return -ENOMEM;
     uint32_t address = pick_vip(s);
     svc->vips[svc->n_vips++] = (struct vip){n->id, address};
     n->n_users++;

@@ -102,6 +102,7 @@ static int get_vips(struct state *s, struct service *svc, const Orlop__SnapshotS
         struct network *n = state_network(s, v.network);
         const struct holding *h = state_holding(s, 0, v.address);
         if (!n || (h && h->held)) return BAD(err, "a virtual address is damaged");
+        if (index_set(&n->services, svc->id, svc) < 0) return -ENOMEM;
         svc->vips[svc->n_vips++] = v;
         n->n_users++;
         int r = v.address ? net_hold_global(s, v.address) : 0;

@@ -36,7 +36,7 @@ set_source_files_properties(test_routing.c PROPERTIES COMPILE_OPTIONS -Wno-write
 orlop_unit_test(test_certificates SOURCES test_certificates.c LIBS orlop_scheduler_testlib orlop_scheduler orlop_identity PkgConfig::libcrypto)
 set_source_files_properties(test_certificates.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
 orlop_unit_test(test_scaling SOURCES test_scaling.c LIBS orlop_scheduler_testlib)
-target_sources(orlop_scheduler_testlib PRIVATE scenario_log.c scenario_owned.c scenario_periodic.c scenario_snapshot.c scenario_standby.c scenario_who.c)
+target_sources(orlop_scheduler_testlib PRIVATE scenario_log.c scenario_owned.c scenario_periodic.c scenario_sessions.c scenario_snapshot.c scenario_standby.c scenario_who.c)
 set_source_files_properties(test_scaling.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
 orlop_unit_test(test_identities SOURCES test_identities.c LIBS orlop_scheduler_testlib orlop_identity)
 orlop_unit_test(test_methods SOURCES test_methods.c LIBS orlop_scheduler)

@@ -529,6 +529,8 @@ static bool command_of_nodes(struct scenario *sc, char **w, size_t n) {
         scenario__rebalance(sc, n > 1);
     else if (str_eq(c, "view"))
         scenario__view(sc, w, n);
+    else if (str_eq(c, "updates"))
+        scenario__updates(sc);
     else if (str_eq(c, "down"))
         scenario__down(sc, w);
     else if (str_eq(c, "up"))
@@ -641,6 +643,7 @@ void scenario__lines(struct scenario *sc, const char *input) {
         sc->late = n && str_eq(words[0], "late");
         if (n) command(sc, words + sc->late, n - sc->late);
         sc->late = false;
+        if (!sc->skip_invariants) scenario__push_views(sc);
     }
 }
 
@@ -660,6 +663,7 @@ void scenario__init(struct scenario *sc, struct buf *out) {
 void scenario__fini(struct scenario *sc) {
     scenario__commit(sc);
     scenario__unfollow(sc);
+    scenario__close_sessions(sc);
     mem_free(sc->backup);
     map_fini(&sc->most_tasks);
     samples_fini(&sc->figures);

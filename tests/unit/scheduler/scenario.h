@@ -23,6 +23,7 @@
  *   placement [spread|pack] [cpu=PERCENT] [memory=PERCENT]
  *   view NODE [since]               how it reaches the others, and whom requests go to; since: what is new after
  *                                   the last `view`
+ *   updates                         how many commands since the last `updates` sent each node a message, and its networks
  *   sync NODE TASK-NAME...          a full report with these tasks only
  *   plan                            one plan of every app, applied
  *   settle                          plans until there is nothing to do

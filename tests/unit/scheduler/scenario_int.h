@@ -6,6 +6,7 @@
 
 #include "scenario.h"
 #include "scheduler/plan/samples.h"
+#include "scheduler/session/view_shared.h"
 #include "scheduler/state/state.h"
 #include "tests/lib/manifest_text.h"
 
@@ -33,6 +34,9 @@ struct scenario {
     size_t n_proposals;
     struct map most_tasks;  /* by tenant */
     struct state *follower; /* NULL: there is none */
+    struct map sessions;    /* by node: scenario_sessions.c, as are the next two */
+    struct view_shared views;
+    uint64_t views_inc;
 };
 
 /* scenario.c */
@@ -57,6 +61,11 @@ bool scenario__who(struct scenario *sc, char **w, size_t n);
 bool scenario__save_removed(struct scenario *sc); /* false: there is nothing to save */
 bool scenario__snapshot(struct scenario *sc, char **w, size_t n); /* scenario_snapshot.c */
 bool scenario__standby(struct scenario *sc, char **w, size_t n);  /* scenario_standby.c */
+
+/* scenario_sessions.c */
+void scenario__push_views(struct scenario *sc);
+void scenario__updates(struct scenario *sc);
+void scenario__close_sessions(struct scenario *sc);
 
 /* scenario_nodes.c: W are the words of a command. */
 void scenario__sync(struct scenario *sc, char **w, size_t n);

@@ -223,6 +223,14 @@ static void show_part(struct scenario *sc, const struct view_part *part) {
     arena_fini(&a);
 }
 
+/* A new session would receive all its networks, changed or not. */
+static void assume_networks_are_known(const struct view_request *r) {
+    const struct view_scope_query q = {.node = r->node, .shared = r->shared, .full = true};
+    struct view_scope_change change = {0};
+    ensure(view_scope_update(&r->sent->scope, &q, &change) == 0);
+    index_fini(&change.added);
+}
+
 void scenario__view(struct scenario *sc, char **w, size_t n) {
     struct list parts;
     struct view_sent sent = {0};
@@ -236,6 +244,7 @@ void scenario__view(struct scenario *sc, char **w, size_t n) {
                              .from = sc->viewed_idx,
                              .sent = &sent,
                              .shared = &shared};
+    if (!r.full) assume_networks_are_known(&r);
     int e = view_build(&r, &parts, &any);
     ensure(e == 0 || e == -ESTALE);
     list_each (it, &parts) show_part(sc, list_entry(it, struct view_part, link));

@@ -350,7 +350,8 @@ static void test_changes_add_up_to_all_endpoints(void **state) {
     for (unsigned step = 0; step < 600; step++) {
         chance = chance * 1664525 + 1013904223;
         uint32_t slot = 1 + (chance >> 8) % 40;
-        if (step % 50 == 0) want(&s, "a", step % 150 == 100 ? 1 : 20 + slot / 2, "");
+        if (step % 50 == 0) /* the port puts it in every node's view */
+            want(&s, "a", step % 150 == 100 ? 1 : 20 + slot / 2, "port=8080:80");
         s.now_ms += 10000; /* addresses come back */
         plan_once(&s);
         report(&s, web(&s, slot),
