@@ -2,14 +2,14 @@
 #
 # Each app has a route, a volume, a secret, a config, a health check every 30 s, and two or three containers. An update changes the
 # config, which replaces the web container. Its cost is the CPU time of the client, and of all nodes' daemons and their child
-# programs, from `orlop up` until 1.5 s after it returns, which includes the agents' delayed cleanup. What the same processes use
-# while idle, measured over 30 s, is subtracted. Each figure is the median of nine updates. Needs root, HAProxy and `busybox`.
+# programs. A minute with 20 updates is compared with an idle minute, so that delayed cleanup counts, and periodic work cancels out.
+# Needs root, HAProxy and `busybox`.
 # shellcheck shell=bash
 # shellcheck disable=SC2154 # variables of lib.sh
 export ORLOP_BUILD=$build
 # shellcheck source=tests/lib/cluster.sh
 . "$bench_dir/../lib/cluster.sh"
-updates=9 idle_s=30 settle_s=1.5 parallel_deployments=4
+updates=20 window_s=60 settle_s=20 parallel_deployments=4
 cd "$test_dir" || exit 1
 o() { on 1 orlop "$@" </dev/null; }
 
@@ -109,25 +109,31 @@ prepare_cluster() {
 
 version=0
 # The client joins the meter last, so that the shell's own work is not counted.
-update_and_settle() {
+update() {
+    write_app app0 $((++version)) 0
     # shellcheck disable=SC2016 # for the inner shell
     on 1 sh -c 'echo $$ >"$0" && exec orlop -f apps/app0/compose.yaml up' "$meter/cgroup.procs" \
         </dev/null >apps/app0/log 2>&1 || fail "cannot update app0: $(cat apps/app0/log)"
-    sleep $settle_s
 }
+update_at_intervals() {
+    local i
+    for ((i = 0; i < updates; i++)); do
+        sleep $((window_s / updates)) &
+        update
+        wait $!
+    done
+}
+
 # measure_update NAME: sets cpu_ms.
 measure_update() {
-    local i idle
-    idle=$(consumption sleep $idle_s)
-    for ((i = 0; i < updates; i++)); do
-        write_app app0 $((++version)) 0
-        echo "$idle $(consumption update_and_settle)"
-    done >"$1.samples"
-    awk 'NF != 6 {exit 1}' "$1.samples" || fail "an update has failed"
-
-    cpu_ms=$(awk '{printf "%.0f\n", $5 - $4 * $2 / $1}' "$1.samples" | median)
+    local sent_kib idle_ms_per_s
+    update
+    sleep $settle_s
+    consumption sleep $window_s >idle
+    consumption update_at_intervals >busy
+    read -r cpu_ms sent_kib idle_ms_per_s < <(paste idle busy |
+        awk -v n=$updates '{printf "%.0f %.0f %.1f\n", ($5 - $4 * $2 / $1) / n, ($6 - $4 * $3 / $1) / n, $2 / $1}')
     figure "growth.update-$1" "$cpu_ms" ms
-    figure "growth.update-$1-sent" "$(awk '{printf "%.0f\n", $6 - $4 * $3 / $1}' "$1.samples" | median)" KiB
-    echo "   with idle work: $(awk '{printf "%.0f\n", $5}' "$1.samples" | median) ms;" \
-        "idle: $(awk '{printf "%.1f", $2 / $1}' <<<"$idle") ms/s"
+    [ ${#machines[@]} = 1 ] || figure "growth.update-$1-sent" "$sent_kib" KiB
+    echo "   idle: $idle_ms_per_s ms/s"
 }
