@@ -58,7 +58,7 @@ target_sources(orlop_agent_core PRIVATE network/probe_table.c usage/ledger.c met
 target_sources(orlop_agent PRIVATE prepare/stopped_fs.c task/stopped_root.c)
 target_link_libraries(orlop_agent PRIVATE orlop_container orlop_tunnel)
 target_sources(orlop_agent PRIVATE prepare/anonymous_scan.c usage/data_sizes.c volumes/anonymous_watch.c volumes/identity_watch.c)
-target_sources(orlop_agent PRIVATE ingress/options.c ingress/password_hash.c ingress/passwords.c)
+target_sources(orlop_agent PRIVATE ingress/options.c ingress/password_hash.c ingress/passwords.c ingress/server_changes.c)
 target_link_libraries(orlop_agent PRIVATE orlop_confine)
 # A compiler cache does not see the file behind .incbin, so its hash is part of the command.
 foreach(name options regex)

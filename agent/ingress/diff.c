@@ -82,8 +82,19 @@ static void parse_map_listing(struct planner *p, char *text, struct map *ret) {
         if (n == 3) store_parsed_value(p, ret, w[1], w[2]);
 }
 
+static void parse_servers(struct planner *p, char *text) {
+    char *w[STEPS_WORDS], key[SERVER_KEY_MAX];
+    for (int n; (n = split_next_line(&text, w)) >= 0;) {
+        if (n < STEPS_WORDS) continue;
+        snprintf(key, sizeof key, "%s/%s", w[1], w[3]);
+        store_parsed_value(p, &p->servers, key, w[6]);
+        store_parsed_value(p, &p->weights, key, w[7]);
+        set_backend_in_use(p, w[1]);
+    }
+}
+
 static void parse_responses(struct planner *p, char *const answers[static ROUTE_DIFF_QUERIES]) {
-    char *w[STEPS_WORDS], key[SERVER_KEY_MAX], *at = answers[ROUTE_DIFF_MAP];
+    char *w[STEPS_WORDS], *at = answers[ROUTE_DIFF_MAP];
     for (int n; (n = split_next_line(&at, w)) >= 0;) {
         if (n != 3) continue;
         store_parsed_value(p, &p->entries, w[1], w[2]);
@@ -91,14 +102,7 @@ static void parse_responses(struct planner *p, char *const answers[static ROUTE_
         char *options = strrchr(w[2], ':');
         if (options) store_parsed_value(p, &p->used_options, options + 1, options);
     }
-    at = answers[ROUTE_DIFF_SERVERS];
-    for (int n; (n = split_next_line(&at, w)) >= 0;) {
-        if (n < STEPS_WORDS) continue;
-        snprintf(key, sizeof key, "%s/%s", w[1], w[3]);
-        store_parsed_value(p, &p->servers, key, w[6]);
-        store_parsed_value(p, &p->weights, key, w[7]);
-        set_backend_in_use(p, w[1]);
-    }
+    parse_servers(p, answers[ROUTE_DIFF_SERVERS]);
     at = answers[ROUTE_DIFF_STORED];
     for (int n; (n = split_next_line(&at, w)) >= 0;)
         if (n == 1) store_parsed_value(p, &p->stored, w[0], w[0]);
@@ -178,6 +182,7 @@ static void plan_route_update(struct planner *p, const char *key, const struct t
         return;
     }
     p->wanted[backend] = true;
+    if (map_set(&p->out->backends, key, (void *) (uintptr_t) (backend + 1)) < 0) p->error = -ENOMEM;
     for (size_t i = 0; i < r->n; i++) plan_server_update(p, backend, &r->servers[i]);
     snprintf(value, sizeof value, "b%u:%s:%s:%s", backend, r->http, key, r->options);
     plan_route_map_entry(p, key, value);
@@ -339,7 +344,35 @@ int route_diff_plan(const struct route_table *t, char *const answers[static ROUT
     return p.error ? p.error : buf_error(&ret->commands);
 }
 
+uint32_t route_diff_backend_of(const struct map *backends, const char *key) {
+    uintptr_t value = (uintptr_t) map_get(backends, key);
+    return value ? (uint32_t) value - 1 : ROUTE_DIFF_BACKENDS;
+}
+
+int route_diff_plan_servers(const struct route_table *t, const struct map *backends, char *servers,
+                            struct route_diff *ret) {
+    struct planner p = {.t = t, .out = ret};
+    const char *key;
+    void *value;
+    *ret = (struct route_diff){0};
+    buf_init(&ret->commands, STEPS_BYTES);
+    parse_servers(&p, servers);
+
+    for (size_t i = 0; !p.error && map_next(&t->routes, &i, &key, &value);) {
+        const struct table_route *r = value;
+        uint32_t backend = route_diff_backend_of(backends, key);
+        ensure(backend < ROUTE_DIFF_BACKENDS);
+        for (size_t k = 0; k < r->n; k++) plan_server_update(&p, backend, &r->servers[k]);
+    }
+    if (!p.error) plan_server_removal(&p);
+
+    map_fini(&p.weights);
+    map_fini(&p.servers);
+    return p.error ? p.error : buf_error(&ret->commands);
+}
+
 void route_diff_fini(struct route_diff *s) {
+    map_fini(&s->backends);
     if (s->commands.data) explicit_bzero(s->commands.data, s->commands.len);
     buf_fini(&s->commands);
 }

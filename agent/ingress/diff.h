@@ -34,12 +34,19 @@ struct route_diff {
     struct buf commands; /* NUL-terminated; route_diff_fini wipes the private keys in them */
     size_t needed;       /* how many are required to serve the table */
     struct err fault;    /* why part of the table cannot be applied */
+    struct map backends; /* of route_diff_plan: see route_diff_backend_of */
 };
 
 /* ANSWERS are the responses to route_diff_queries, and are modified. Call route_diff_fini even after -ENOMEM. */
 must_use int route_diff_plan(const struct route_table *t,
                              char *const answers[static ROUTE_DIFF_QUERIES],
                              struct route_diff *ret);
+/* Like route_diff_plan, but changes only the servers of T's routes, which must all be in BACKENDS. SERVERS has the
+ * responses to `show servers state` for just those backends. */
+must_use int route_diff_plan_servers(const struct route_table *t, const struct map *backends,
+                                     char *servers, struct route_diff *ret);
+/* The number of route KEY's backend in BACKENDS, or ROUTE_DIFF_BACKENDS. */
+uint32_t route_diff_backend_of(const struct map *backends, const char *key);
 void route_diff_fini(struct route_diff *s);
 
 #endif

@@ -7,6 +7,7 @@
 #include "proto/base/buf.h"
 #include "proto/base/cidr.h"
 #include "proto/model/tenant.h"
+#include "proto/model/view_route.h"
 #include "proto/validate/route.h"
 #include "proto/validate/route_options.h"
 #include "proto/validate/route_regex.h"
@@ -176,6 +177,11 @@ char *route_options_encode(const Orlop__Route *r, const Orlop__ViewService *s,
 
 /* --- the authentication service -------------------------------------------------------------- */
 
+const Orlop__RouteForwardAuth *route_options_forward_auth(const Orlop__ViewRouteName *m) {
+    const Orlop__Route *r = view_route(m);
+    return r && r->options ? r->options->forward_auth : NULL;
+}
+
 static bool has_name_or_alias(const Orlop__ViewService *s, const char *name) {
     for (size_t i = 0; i < s->n_aliases; i++)
         if (strcasecmp(s->aliases[i], name) == 0) return true;
@@ -219,4 +225,14 @@ const Orlop__ViewService *route_options_find_auth_service(const Orlop__RouteForw
         found = entry;
     }
     return ambiguous ? NULL : found;
+}
+
+bool route_options_may_authenticate(const Orlop__ViewService *s, Orlop__ViewService *const *all,
+                                    size_t n) {
+    for (size_t i = 0; i < n; i++)
+        for (size_t k = 0; k < all[i]->n_routes; k++) {
+            const Orlop__RouteForwardAuth *auth = route_options_forward_auth(all[i]->routes[k]);
+            if (auth && has_name_or_alias(s, auth->service)) return true;
+        }
+    return false;
 }

@@ -8,7 +8,9 @@
 #include "agent/ingress/diff.h"
 #include "agent/ingress/haproxy.h"
 #include "agent/ingress/health.h"
+#include "agent/ingress/options.h"
 #include "agent/ingress/passwords.h"
+#include "agent/ingress/server_changes.h"
 #include "agent/network/avoid.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
@@ -26,7 +28,11 @@ enum {
     ROUTES_ANSWER_MAX = 128 << 20
 };
 
-enum sync_scope { SYNC_ALL, SYNC_HEALTH };
+enum sync_scope {
+    SYNC_ALL,
+    SYNC_SERVERS, /* only those of aroutes.changes */
+    SYNC_HEALTH,
+};
 
 /* The desired state: references to store objects, which are immutable while held. */
 struct desired_routes {
@@ -54,12 +60,15 @@ struct aroutes {
     int64_t again_ms; /* time of the next retry; 0: none */
     int64_t renew_health_ms;
     bool busy, halted;
+    bool retries_all; /* the next retry is a SYNC_ALL */
 
     /* Owned by the worker thread while `busy` is set. */
     struct haproxy haproxy;
     struct desired_routes wish;
     uint64_t wish_idx;
     enum sync_scope scope;
+    struct server_changes changes; /* kept until their old servers are deleted */
+    struct map backends;           /* as of the last SYNC_ALL that succeeded */
     size_t turns;
     struct err outcome;
     bool serves, untidy, verifies_passwords;
@@ -84,8 +93,8 @@ static int run_commands(struct aroutes *r, const struct route_diff *s, struct bu
     return e;
 }
 
-static int plan_haproxy_commands(struct aroutes *r, const struct route_table *t, struct buf *answer,
-                                 struct route_diff *ret) {
+static int plan_all_changes(struct aroutes *r, const struct route_table *t, struct buf *answer,
+                            struct route_diff *ret) {
     char *answers[ROUTE_DIFF_QUERIES] = {0};
     int e = 0;
     *ret = (struct route_diff){0};
@@ -99,6 +108,33 @@ static int plan_haproxy_commands(struct aroutes *r, const struct route_table *t,
     return e;
 }
 
+static int query_servers(struct aroutes *r, const struct route_table *t, struct buf *answer,
+                         struct buf *ret) {
+    const char *key;
+    for (size_t i = 0; map_next(&t->routes, &i, &key, NULL);) {
+        char command[64];
+        snprintf(command, sizeof command, "%s b%u", route_diff_queries[ROUTE_DIFF_SERVERS],
+                 route_diff_backend_of(&r->backends, key));
+        int e = haproxy_command(&r->haproxy, command, answer, &r->outcome);
+        if (e < 0) return e;
+        buf_puts(ret, buf_str(answer));
+    }
+    int e = buf_error(ret);
+    return e < 0 ? err_set(&r->outcome, e, "cannot read HAProxy's servers") : 0;
+}
+
+static int plan_server_changes(struct aroutes *r, const struct route_table *t, struct buf *answer,
+                               struct route_diff *ret) {
+    struct buf servers;
+    buf_init(&servers, ROUTES_ANSWER_MAX);
+    *ret = (struct route_diff){0};
+    int e = query_servers(r, t, answer, &servers);
+    if (!e && (e = route_diff_plan_servers(t, &r->backends, servers.data, ret)) < 0)
+        (void) err_set(&r->outcome, e, "cannot compute the ingress route changes");
+    buf_fini(&servers);
+    return e;
+}
+
 /* Success is judged by reading HAProxy's state back, not by its responses. Remaining cleanup
  * commands wait for a later round. */
 static void apply_route_table(struct aroutes *r, const struct route_table *t) {
@@ -109,8 +145,13 @@ static void apply_route_table(struct aroutes *r, const struct route_table *t) {
     buf_init(&answer, ROUTES_ANSWER_MAX);
     for (int pass = 0; !e && !done && pass < ROUTES_PASSES; pass++) {
         struct route_diff s;
-        e = plan_haproxy_commands(r, t, &answer, &s);
+        e = r->scope == SYNC_ALL ? plan_all_changes(r, t, &answer, &s)
+                                 : plan_server_changes(r, t, &answer, &s);
         done = !s.needed;
+        if (!e && done && r->scope == SYNC_ALL && !t->has_duplicates) {
+            r->backends = s.backends;
+            s.backends = (struct map){0};
+        }
         r->untidy = s.commands.len > 0;
         if (!e && (!pass || !done)) e = run_commands(r, &s, &answer, &refusal);
         if (!e) r->outcome = s.fault;
@@ -150,6 +191,8 @@ static void sync_routes(struct aroutes *r) {
     struct err verifier = {0};
     r->outcome = (struct err){0};
     r->serves = r->untidy = r->verifies_passwords = false;
+    r->changes = (struct server_changes){0};
+    map_fini(&r->backends);
     if (!w->proxy.http_port) {
         haproxy_stop_gracefully(&r->haproxy);
         r->untidy = r->haproxy.leaving >= 0;
@@ -171,8 +214,32 @@ static void sync_routes(struct aroutes *r) {
     table_fini(&t);
 }
 
+static bool knows_backends(const struct aroutes *r, const struct route_table *t) {
+    const char *key;
+    for (size_t i = 0; map_next(&t->routes, &i, &key, NULL);)
+        if (route_diff_backend_of(&r->backends, key) == ROUTE_DIFF_BACKENDS) return false;
+    return true;
+}
+
+/* False: nothing was done, and all routes must be compared. */
+static bool sync_servers(struct aroutes *r) {
+    struct route_table t;
+    if (server_changes_table(&r->changes, r->wish.services, r->wish.n_services, &t) < 0)
+        core_fatal("cannot build the route table", -ENOMEM);
+    t.lost = r->wish.lost;
+    t.n_lost = r->wish.n_lost;
+    t.turn = r->turns++;
+
+    bool possible = !r->outcome.code && haproxy_is_running(&r->haproxy) && knows_backends(r, &t);
+    if (possible) apply_route_table(r, &t);
+    if (possible && !r->untidy) r->changes = (struct server_changes){0};
+    table_fini(&t);
+    return possible;
+}
+
 static void sync_proxy(void *ctx) {
     struct aroutes *r = ctx;
+    if (r->scope == SYNC_SERVERS && !sync_servers(r)) r->scope = SYNC_ALL;
     if (r->scope == SYNC_ALL) sync_routes(r);
     if (r->serves && r->haproxy.version >= CONFIG_VERSION_HEALTH)
         r->serves = publish_health(r) == 0;
@@ -208,23 +275,40 @@ static const char *service_key(const Orlop__ViewService *v, char buf[static SERV
     return buf;
 }
 
+static void hold_service(struct desired_routes *w, struct astore_object *o) {
+    astore_hold(w->held[w->n_held++] = o);
+    w->services[w->n_services++] = o->message;
+}
+
+static bool has_forward_auth(const struct desired_routes *w) {
+    for (size_t i = 0; i < w->n_services; i++)
+        for (size_t k = 0; k < w->services[i]->n_routes; k++)
+            if (route_options_forward_auth(w->services[i]->routes[k])) return true;
+    return false;
+}
+
 /* Forward authentication resolves names on every network of a service, and only one entry has the route ports. */
-static void collect_routed_services(struct desired_routes *w, const struct astore *s) {
+static void collect_other_networks(struct desired_routes *w, const struct astore *s) {
     struct map routed = {0};
     char key[SERVICE_KEY_MAX];
     void *value;
+    for (size_t i = 0; i < w->n_services; i++)
+        if (map_set(&routed, service_key(w->services[i], key), w->services[i]) < 0)
+            core_fatal("out of memory", -ENOMEM);
     for (size_t i = 0; map_next(astore_services(s), &i, NULL, &value);) {
         const Orlop__ViewService *v = ((struct astore_object *) value)->message;
-        if (v->n_route_ports && map_set(&routed, service_key(v, key), value) < 0)
-            core_fatal("out of memory", -ENOMEM);
-    }
-    for (size_t i = 0; map_next(astore_services(s), &i, NULL, &value);) {
-        struct astore_object *o = value;
-        if (!map_get(&routed, service_key(o->message, key))) continue;
-        astore_hold(w->held[w->n_held++] = o);
-        w->services[w->n_services++] = o->message;
+        if (!v->n_route_ports && map_get(&routed, service_key(v, key))) hold_service(w, value);
     }
     map_fini(&routed);
+}
+
+static void collect_routed_services(struct desired_routes *w, const struct astore *s) {
+    void *value;
+    for (size_t i = 0; map_next(astore_services(s), &i, NULL, &value);) {
+        const Orlop__ViewService *v = ((struct astore_object *) value)->message;
+        if (v->n_route_ports) hold_service(w, value);
+    }
+    if (has_forward_auth(w)) collect_other_networks(w, s);
 }
 
 static struct desired_routes collect_desired(const struct astore *s) {
@@ -258,11 +342,17 @@ static const char *compute_ingress_health(const struct core *c, const struct des
     return route_health_state(&h);
 }
 
-static bool desired_equal(const struct desired_routes *a, const struct desired_routes *b) {
-    if (!astore_proxy_equal(&a->proxy, &b->proxy) || a->n_held != b->n_held ||
-        a->n_lost != b->n_lost || (a->proxy.http_port && !str_eq(a->health, b->health)))
-        return false;
-    return !a->n_held || memcmp(a->held, b->held, a->n_held * sizeof *a->held) == 0;
+static bool held_equal(const struct desired_routes *a, const struct desired_routes *b, size_t from,
+                       size_t to) {
+    return from == to || memcmp(a->held + from, b->held + from, (to - from) * sizeof *a->held) == 0;
+}
+
+/* Each service may still differ. */
+static bool same_surroundings(const struct desired_routes *a, const struct desired_routes *b) {
+    if (a->avoids || b->avoids || !astore_proxy_equal(&a->proxy, &b->proxy)) return false;
+    if (a->proxy.http_port && !str_eq(a->health, b->health)) return false;
+    return a->n_services == b->n_services && a->n_held == b->n_held && a->n_lost == b->n_lost &&
+           held_equal(a, b, a->n_services, a->n_held);
 }
 
 static void report_view_applied(struct aroutes *r, uint64_t idx) {
@@ -291,14 +381,24 @@ static void sync_if_desired_changed(struct aroutes *r) {
     struct desired_routes w = collect_desired(r->core->store);
     w.health = compute_ingress_health(r->core, &w);
     w.avoids = avoid_unreachable_backends(r->core, w.services, w.n_services, &w.avoided);
-    bool same = !w.avoids && !r->wish.avoids && desired_equal(&w, &r->wish);
+    bool comparable = same_surroundings(&w, &r->wish);
+    bool same = comparable && held_equal(&w, &r->wish, 0, w.n_services);
+    bool only_servers = comparable && !same &&
+                        server_changes_add(&r->changes, r->wish.services, w.services, w.n_services);
     desired_fini(&r->wish);
     r->wish = w;
     r->behind = false;
     r->owed = true;
-    if (!same) start_sync(r, SYNC_ALL);
+    if (!same) start_sync(r, only_servers ? SYNC_SERVERS : SYNC_ALL);
     if (same && r->status.idx) r->status.idx = r->view_idx;
     if (same || is_proxy_down(r)) report_view_applied(r, r->view_idx);
+}
+
+/* Partial syncs do not postpone a full one that is due. */
+static void schedule_retry(struct aroutes *r) {
+    if (r->retries_all && r->scope != SYNC_ALL) return;
+    r->retries_all = r->fault.code || (r->scope == SYNC_ALL && r->untidy);
+    r->again_ms = r->retries_all || r->changes.n ? clock_mono_ms() + ROUTES_AGAIN_MS : 0;
 }
 
 static void on_proxy_synced(void *ctx) {
@@ -310,7 +410,7 @@ static void on_proxy_synced(void *ctx) {
         log_warn("routes.fault", "err=\"%s\" next=\"retry every second\"", r->outcome.text);
     r->fault = r->outcome;
     r->status.idx = r->serves ? r->wish_idx : 0;
-    r->again_ms = r->fault.code || r->untidy ? clock_mono_ms() + ROUTES_AGAIN_MS : 0;
+    schedule_retry(r);
     if (news) r->ops->news(r->ctx);
     if (r->owed) report_view_applied(r, r->wish_idx);
     if (r->behind) sync_if_desired_changed(r);
@@ -320,10 +420,12 @@ static void on_proxy_synced(void *ctx) {
 static void on_routes_timer(void *ctx) {
     struct aroutes *r = ctx;
     if (r->busy || r->halted || r->core->stop != CORE_RUNS) return;
-    if ((r->again_ms && clock_mono_ms() >= r->again_ms) ||
-        (r->status.idx && !haproxy_is_running(&r->haproxy)) ||
+    bool retry_is_due = r->again_ms && clock_mono_ms() >= r->again_ms;
+    if ((retry_is_due && r->retries_all) || (r->status.idx && !haproxy_is_running(&r->haproxy)) ||
         (r->verifies_passwords && !passwords_verifier_is_running(&r->haproxy)))
         start_sync(r, SYNC_ALL);
+    else if (retry_is_due)
+        start_sync(r, SYNC_SERVERS);
     else if (r->status.idx && clock_mono_ms() >= r->renew_health_ms)
         start_sync(r, SYNC_HEALTH);
 }
@@ -373,6 +475,7 @@ void aroutes_close(struct aroutes *r) {
     ensure(!r->busy);
     work_thread_close(r->lane);
     desired_fini(&r->wish);
+    map_fini(&r->backends);
     haproxy_fini(&r->haproxy);
     timer_stop(&r->timer);
     mem_free(r);

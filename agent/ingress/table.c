@@ -92,7 +92,8 @@ static int table_add_route(struct route_table *t, const Orlop__ViewService *s,
     if (s->traffic && s->traffic->canary_percent) r->backend_kind |= TABLE_WEIGHTED;
     list_servers(r, s, m);
     int e = route->options ? table_add_options(t, r, s, m, auth) : 0;
-    return e ? e : map_set(&t->routes, route_key(route, key), r);
+    t->has_duplicates |= map_get(&t->routes, route_key(route, key)) != NULL;
+    return e ? e : map_set(&t->routes, key, r);
 }
 
 /* A host has one certificate. A user-supplied one wins over ACME's, and the name breaks ties so
@@ -142,23 +143,61 @@ static int table_add_service(struct route_table *t, const Orlop__ViewService *s,
         if (!r || route_check(r, NULL) < 0) return 0;
     }
     for (size_t i = 0; !e && i < s->n_routes; i++) {
-        const Orlop__RouteOptions *o = view_route(s->routes[i])->options;
+        const Orlop__RouteForwardAuth *wanted = route_options_forward_auth(s->routes[i]);
         const Orlop__ViewService *auth =
-            o && o->forward_auth ? route_options_find_auth_service(o->forward_auth, s, all, n)
-                                 : NULL;
+            wanted ? route_options_find_auth_service(wanted, s, all, n) : NULL;
         e = table_add_route(t, s, s->routes[i], auth);
         if (!e) e = table_add_certificate(t, s->routes[i]);
     }
     return e;
 }
 
-int table_make(struct route_table *ret, Orlop__ViewService *const *services, size_t n,
-               const Orlop__ViewProxy *proxy) {
+int table_make_part(struct route_table *ret, Orlop__ViewService *const *part, size_t n_part,
+                    Orlop__ViewService *const *all, size_t n) {
+    int e = 0;
     *ret = (struct route_table){0};
     arena_init(&ret->arena, TABLE_BUDGET);
-    int e = table_add_settings(ret, proxy);
-    for (size_t i = 0; !e && i < n; i++) e = table_add_service(ret, services[i], services, n);
+    for (size_t i = 0; !e && i < n_part; i++) e = table_add_service(ret, part[i], all, n);
     return e;
+}
+
+int table_make(struct route_table *ret, Orlop__ViewService *const *services, size_t n,
+               const Orlop__ViewProxy *proxy) {
+    int e = table_make_part(ret, services, n, services, n);
+    return e ? e : table_add_settings(ret, proxy);
+}
+
+static bool routes_equal_except_servers(const void *a, const void *b) {
+    const struct table_route *x = a, *y = b;
+    return str_eq(x->http, y->http) && str_eq(x->options, y->options) &&
+           x->backend_kind == y->backend_kind;
+}
+
+static bool certificates_equal(const void *a, const void *b) {
+    const struct table_certificate *x = a, *y = b;
+    return str_eq(x->name, y->name) && x->given == y->given;
+}
+
+static bool strings_equal(const void *a, const void *b) {
+    return str_eq(a, b);
+}
+
+static bool maps_equal(const struct map *a, const struct map *b,
+                       bool (*values_equal)(const void *a, const void *b)) {
+    const char *key;
+    void *value;
+    for (size_t i = 0; map_next(a, &i, &key, &value);) {
+        const void *other = map_get(b, key);
+        if (!other || !values_equal(value, other)) return false;
+    }
+    return map_len(a) == map_len(b);
+}
+
+bool table_equal_except_servers(const struct route_table *a, const struct route_table *b) {
+    for (size_t i = 0; i < TABLE_MAPS; i++)
+        if (!maps_equal(&a->maps[i], &b->maps[i], strings_equal)) return false;
+    return maps_equal(&a->routes, &b->routes, routes_equal_except_servers) &&
+           maps_equal(&a->certificates, &b->certificates, certificates_equal);
 }
 
 void table_fini(struct route_table *t) {

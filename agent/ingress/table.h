@@ -56,6 +56,7 @@ struct route_table {
     struct map certificates; /* host -> struct table_certificate */
     struct map maps[TABLE_MAPS];
     bool has_passwords;
+    bool has_duplicates; /* two services have the same route, and the last one has got it */
     Orlop__ViewRoute *const *lost; /* subnets of nodes that are down */
     size_t n_lost;
     size_t turn; /* counts sync rounds */
@@ -64,6 +65,10 @@ struct route_table {
 /* RET borrows from SERVICES and PROXY. Call table_fini even after -ENOMEM. */
 must_use int table_make(struct route_table *ret, Orlop__ViewService *const *services, size_t n,
                         const Orlop__ViewProxy *proxy);
+/* Like table_make, with only the routes of PART and without the proxy's settings. ALL has their authentication services. */
+must_use int table_make_part(struct route_table *ret, Orlop__ViewService *const *part,
+                             size_t n_part, Orlop__ViewService *const *all, size_t n);
+bool table_equal_except_servers(const struct route_table *a, const struct route_table *b);
 void table_fini(struct route_table *t);
 
 #endif

@@ -13,6 +13,7 @@
 #include "agent/ingress/diff.h"
 #include "agent/ingress/health.h"
 #include "agent/ingress/options.h"
+#include "agent/ingress/server_changes.h"
 #include "proto/base/mem.h"
 #include "proto/validate/route_options.h"
 #include "proto/validate/route_regex.h"
@@ -359,6 +360,92 @@ static void test_a_failed_peer_does_not_fail_every_health_url(void **state) {
     assert_string_equal(route_health_state(&h), "ok");
 }
 
+/* --- changes of servers alone --- */
+
+/* Two versions of a service, of which the second also has its other endpoint serving. */
+struct versions {
+    struct view old, new;
+    struct server_changes changes;
+};
+
+static void versions_init(struct versions *v) {
+    view_init(&v->old);
+    view_init(&v->new);
+    v->old.service.app = v->new.service.app = "shop";
+    v->old.service.service = v->new.service.service = "web";
+    v->new.endpoints[1].serving = true;
+    v->changes = (struct server_changes){0};
+}
+
+static bool only_servers_differ(struct versions *v, Orlop__ViewService *other) {
+    Orlop__ViewService *before[] = {&v->old.service, other}, *now[] = {&v->new.service, other};
+    return server_changes_add(&v->changes, before, now, other ? 2 : 1);
+}
+
+static void test_a_new_replica_concerns_only_its_backend(void **state) {
+    char servers[] = "1\n# be_id a b c d e f g\n" SERVER("b7", "10.80.0.2-80-h1", "0")
+        SERVER("b7", "10.80.0.9-80-h1", "0");
+    struct versions v;
+    struct view other;
+    struct map backends = {0};
+    struct route_table t;
+    struct route_diff s;
+    (void) state;
+    versions_init(&v);
+    view_init(&other);
+    other.service.id = 2;
+    other.route.host = "other.test";
+    assert_true(only_servers_differ(&v, &other.service));
+
+    Orlop__ViewService *all[] = {&v.new.service, &other.service};
+    assert_int_equal(server_changes_table(&v.changes, all, 2, &t), 0);
+    assert_int_equal(map_len(&t.routes), 1);
+    assert_int_equal(map_set(&backends, "shop.test/api/", (void *) (7 + 1)), 0);
+    assert_int_equal(route_diff_plan_servers(&t, &backends, servers, &s), 0);
+    for (size_t i = 0; i < s.commands.len; i++)
+        if (!s.commands.data[i]) s.commands.data[i] = ';';
+    assert_string_equal(buf_str(&s.commands),
+                        "add server b7/10.80.0.3-80-h1 10.80.0.3:80" POOL
+                        ";enable server b7/10.80.0.3-80-h1;disable server b7/10.80.0.9-80-h1;");
+    route_diff_fini(&s);
+    table_fini(&t);
+    map_fini(&backends);
+}
+
+static void test_any_other_change_compares_all_routes(void **state) {
+    Orlop__RouteOptions options = ORLOP__ROUTE_OPTIONS__INIT;
+    Orlop__RouteForwardAuth auth = ORLOP__ROUTE_FORWARD_AUTH__INIT;
+    struct versions v;
+    struct view guarded;
+    (void) state;
+    versions_init(&v);
+    v.new.route.path = "/v2";
+    assert_false(only_servers_differ(&v, NULL));
+
+    versions_init(&v);
+    v.new.route.plain = true;
+    assert_false(only_servers_differ(&v, NULL));
+
+    versions_init(&v);
+    v.new.service.n_routes = 0;
+    assert_false(only_servers_differ(&v, NULL));
+
+    versions_init(&v);
+    v.new.name.pem = (ProtobufCBinaryData){3, (uint8_t *) "new"};
+    assert_false(only_servers_differ(&v, NULL));
+
+    versions_init(&v);
+    v.new.name.suspends = true; /* another kind of backend */
+    assert_false(only_servers_differ(&v, NULL));
+
+    versions_init(&v); /* the other route's options have its addresses */
+    view_init(&guarded);
+    guarded.route.options = &options;
+    options.forward_auth = &auth;
+    auth.service = "web";
+    assert_false(only_servers_differ(&v, &guarded.service));
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_servers_come_before_the_map_and_ready_comes_last),
@@ -376,6 +463,8 @@ int main(void) {
         cmocka_unit_test(test_mutated_htpasswd_files_yield_only_valid_users),
         cmocka_unit_test(test_invalid_regexes_are_explained),
         cmocka_unit_test(test_older_releases_refuse_or_close_a_route_with_cors),
+        cmocka_unit_test(test_a_new_replica_concerns_only_its_backend),
+        cmocka_unit_test(test_any_other_change_compares_all_routes),
         cmocka_unit_test(test_a_failed_peer_does_not_fail_every_health_url),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
