@@ -61,9 +61,10 @@ static inline bool astore_task_has_no_room(const struct astore_task *t) {
 /* A network, service or peer of the view, or a fact (a one-shot service's completion). */
 struct astore_object {
     struct arena arena;
-    void *message; /* ViewNetwork, ViewService, ViewPeer, ViewFact */
-    unsigned held; /* references besides the table's */
-    bool dropped;  /* no longer in the table; the last release frees it */
+    void *message;   /* ViewNetwork, ViewService, ViewPeer, ViewFact */
+    uint64_t serial; /* of a service: astore_info.services_stored once it was stored */
+    unsigned held;   /* references besides the table's */
+    bool dropped;    /* no longer in the table; the last release frees it */
 };
 /* Keeps O valid and unchanged until released, even if the table replaces it. */
 void astore_hold(struct astore_object *o);
@@ -83,8 +84,9 @@ struct astore_info {
     struct node_nat nat;
     struct pools pools; /* of the cluster */
     struct astore_proxy proxy;
-    uint64_t torn_bytes;            /* size of a torn write discarded at open */
-    char damage[ASTORE_DAMAGE_MAX]; /* description of damage found at open, or "" */
+    uint64_t services_stored, services_dropped; /* counted since the store was opened */
+    uint64_t torn_bytes;                        /* size of a torn write discarded at open */
+    char damage[ASTORE_DAMAGE_MAX];             /* description of damage found at open, or "" */
 };
 
 #endif

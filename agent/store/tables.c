@@ -231,6 +231,7 @@ static const char *service_key(uint64_t id, char key[static KEY_MAX]) {
 static void drop_service(struct store_tables *t, const char *key) {
     const struct astore_object *o = map_get(&t->services, key);
     if (o) store_changes_service(&t->changes, o->message);
+    t->info.services_dropped += o != NULL;
     drop_object(&t->services, key);
 }
 
@@ -244,8 +245,10 @@ static int put_service(struct store_tables *t, const char *key, const Orlop__Vie
     int r = endpoints_apply_changes(o ? o->message : NULL, s, &a, &whole);
     if (r == 0) r = put_object(&t->services, key, &whole.base);
     arena_fini(&a);
-    if (r == 0) store_changes_service(&t->changes, s);
-    return r;
+    if (r < 0) return r;
+    ((struct astore_object *) map_get(&t->services, key))->serial = ++t->info.services_stored;
+    store_changes_service(&t->changes, s);
+    return 0;
 }
 
 static int put_peers(struct store_tables *t, const Orlop__Wanted *w) {
@@ -306,6 +309,7 @@ static int put_wanted(struct store_tables *t, const Orlop__StoreWanted *sw) {
         for (size_t i = 0; map_next(&t->tasks, &i, NULL, &value);)
             ((struct astore_task *) value)->in_set = false;
         clear_objects(&t->networks);
+        t->info.services_dropped += map_len(&t->services);
         clear_objects(&t->services);
         clear_objects(&t->peers);
         clear_objects(&t->facts);

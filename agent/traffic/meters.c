@@ -41,6 +41,7 @@ struct task_revision {
 
 struct service_meter {
     char *app, *name;
+    uint64_t view_id;  /* of the service's entry that has the routes */
     struct map routes; /* host and path -> struct route_meter */
     VEC(struct task_revision) tasks;
     int64_t canary_id;
@@ -67,6 +68,8 @@ static void *get_or_add(struct map *m, const char *key, size_t size) {
 }
 
 static int update_revisions_and_canary(struct service_meter *s, const Orlop__ViewTraffic *m) {
+    static const Orlop__ViewTraffic from_older_leader = ORLOP__VIEW_TRAFFIC__INIT;
+    if (!m) m = &from_older_leader;
     s->tasks.n = 0;
     for (size_t i = 0; i < m->n_addresses && i < m->n_revisions; i++)
         if (vec_push(&s->tasks, (struct task_revision){m->addresses[i], m->revisions[i]}) < 0)
@@ -89,7 +92,6 @@ void meters_begin_route_update(struct meters *m) {
 }
 
 int meters_add_service_routes(struct meters *m, const Orlop__ViewService *s) {
-    static const Orlop__ViewTraffic from_older_leader = ORLOP__VIEW_TRAFFIC__INIT;
     auto_free char *key = mem_printf("%s %s", s->app, s->service);
     struct service_meter *service = get_or_add(&m->services, key, sizeof *service);
     if (!service) return -ENOMEM;
@@ -106,7 +108,31 @@ int meters_add_service_routes(struct meters *m, const Orlop__ViewService *s) {
         route->service = service;
         route->round = m->round;
     }
-    return update_revisions_and_canary(service, s->traffic ? s->traffic : &from_older_leader);
+    service->view_id = s->id;
+    return update_revisions_and_canary(service, s->traffic);
+}
+
+static bool has_same_routes(const struct meters *m, const struct service_meter *service,
+                            const Orlop__ViewService *s) {
+    char id[ROUTE_KEY_MAX];
+    if (map_len(&service->routes) != s->n_routes) return false;
+    for (size_t i = 0; i < s->n_routes; i++) {
+        const Orlop__Route *r = view_route(s->routes[i]);
+        if (!r) return false;
+        auto_free char *name = mem_printf("%s%s", r->host, r->path);
+        const struct route_meter *route = name ? map_get(&service->routes, name) : NULL;
+        if (!route || map_get(&m->ids, route_key(r, id)) != route) return false;
+    }
+    return true;
+}
+
+int meters_update_service(struct meters *m, const Orlop__ViewService *s) {
+    auto_free char *key = mem_printf("%s %s", s->app, s->service);
+    if (!key) return -ENOMEM;
+    struct service_meter *service = map_get(&m->services, key);
+    if (!service || service->view_id != s->id) return s->n_routes ? -EAGAIN : 0;
+    if (!has_same_routes(m, service, s)) return -EAGAIN;
+    return update_revisions_and_canary(service, s->traffic);
 }
 
 void meters_remove_stale_routes(struct meters *m) {

@@ -21,6 +21,8 @@ void meters_begin_route_update(struct meters *m);
 must_use int meters_add_service_routes(struct meters *m,
                                        const Orlop__ViewService *s); /* copies from S; -ENOMEM */
 void meters_remove_stale_routes(struct meters *m);
+/* Applies a change of S alone. -EAGAIN: it has gained or lost a route, so apply the whole view. -ENOMEM. */
+must_use int meters_update_service(struct meters *m, const Orlop__ViewService *s);
 void meters_fini(struct meters *m);
 
 /* Borrows from the meters until the next view. */

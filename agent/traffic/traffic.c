@@ -25,6 +25,7 @@ enum {
 struct traffic {
     struct core *core;
     struct meters meters;
+    uint64_t services_stored, services_dropped; /* the store's counts that METERS reflects */
     struct log_writer writer;
     struct route_history history;
     int pipe; /* -1: this node has not been a route node */
@@ -95,22 +96,45 @@ static void start_reading(struct traffic *t) {
     ensure(uv_poll_start(&t->poll, UV_READABLE, on_pipe_readable) == 0);
 }
 
-void traffic_update_routes_from_view(struct traffic *t) {
-    const struct astore *store = t->core->store;
+/* --- the view -------------------------------------------------------------------------------- */
+
+static void update_all_meters(struct traffic *t) {
     void *value;
-    if (t->pipe >= 0)
-        (void) read_lines(t); /* while their routes and containers are still known */
-    else if (astore_info(store)->proxy.http_port)
-        start_reading(t);
-    if (t->pipe < 0) return;
-    route_history_collect(&t->history);
+    route_history_collect(&t->history); /* while the removed routes still have their counts */
     meters_begin_route_update(&t->meters);
-    for (size_t i = 0; map_next(astore_services(store), &i, NULL, &value);) {
+    for (size_t i = 0; map_next(astore_services(t->core->store), &i, NULL, &value);) {
         const Orlop__ViewService *s = ((const struct astore_object *) value)->message;
         if (s->n_routes && meters_add_service_routes(&t->meters, s) < 0)
             core_fatal("out of memory", -ENOMEM);
     }
     meters_remove_stale_routes(&t->meters);
+}
+
+/* False: the set of routes may have changed. */
+static bool update_changed_meters(struct traffic *t) {
+    const struct astore *store = t->core->store;
+    void *value;
+    if (astore_info(store)->services_dropped != t->services_dropped) return false;
+    for (size_t i = 0; map_next(astore_services(store), &i, NULL, &value);) {
+        const struct astore_object *o = value;
+        int r = o->serial > t->services_stored ? meters_update_service(&t->meters, o->message) : 0;
+        if (r == -EAGAIN) return false;
+        if (r < 0) core_fatal("out of memory", r);
+    }
+    return true;
+}
+
+void traffic_update_routes_from_view(struct traffic *t) {
+    const struct astore_info *info = astore_info(t->core->store);
+    if (t->pipe >= 0)
+        (void) read_lines(t); /* while their routes and containers are still known */
+    else if (info->proxy.http_port)
+        start_reading(t);
+    if (t->pipe < 0) return;
+
+    if (!update_changed_meters(t)) update_all_meters(t);
+    t->services_stored = info->services_stored;
+    t->services_dropped = info->services_dropped;
 }
 
 /* --- requests -------------------------------------------------------------------------------- */

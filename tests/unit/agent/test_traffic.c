@@ -139,6 +139,13 @@ static void test_meters_follow_the_view(void **state) {
     assert_int_equal(stats->step_errors[REQUEST_STEPS - 1], 0);
     assert_int_equal(meters_stats(&m, "", 0, &a).n_routes, 0);
 
+    revisions[1] = 9;
+    assert_int_equal(meters_update_service(&m, &s), 0);
+    assert_true(meters_count_request(&m, id, &line, &owner));
+    assert_int_equal(owner.revision, 9);
+    route.host = "other.test";
+    assert_int_equal(meters_update_service(&m, &s), -EAGAIN);
+
     apply_view(&m, NULL);
     assert_false(meters_count_request(&m, id, &line, &owner));
     meters_fini(&m);
