@@ -298,8 +298,8 @@ static void on_net_repair(void *ctx, const char *text) {
 }
 
 /* These three: [net] */
-static void on_net_links(void *ctx) {
-    net_thread_add_pending_event(((struct agent *) ctx)->kernel, NET_THREAD_LINKS);
+static void on_net_links(void *ctx, const struct net_lost_links *lost) {
+    net_thread_report_lost_links(((struct agent *) ctx)->kernel, lost);
 }
 
 static void on_net_others(void *ctx) {
@@ -310,12 +310,12 @@ static void on_net_routes(void *ctx) {
     net_thread_add_pending_event(((struct agent *) ctx)->kernel, NET_THREAD_ROUTES);
 }
 
-static void heard_of_kernel(void *ctx, unsigned news) {
+static void heard_of_kernel(void *ctx, const struct net_thread_news *news) {
     struct agent *a = ctx;
     if (container_of(a, struct process, agent)->ending) return;
-    if (news & NET_THREAD_LINKS) relink_check(&a->core, a->view);
-    if (news & NET_THREAD_OTHERS) afirewall_schedule_rescan(a->firewall);
-    if (news & NET_THREAD_ROUTES) asession_rescan_host_network(a->session);
+    if (news->events & NET_THREAD_LINKS) relink_check_lost(&a->core, a->view, &news->lost);
+    if (news->events & NET_THREAD_OTHERS) afirewall_schedule_rescan(a->firewall);
+    if (news->events & NET_THREAD_ROUTES) asession_rescan_host_network(a->session);
 }
 
 static bool net_forwards(void *ctx, const Orlop__Port *port) {

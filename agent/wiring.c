@@ -203,12 +203,12 @@ static const struct klink_ops klink_ops = {
 
 /* --- callbacks of the other components -------------------------------------------------------- */
 
-static void on_network_view_applied(void *ctx, uint64_t idx) {
+static void on_network_view_applied(void *ctx, uint64_t idx, bool whole) {
     struct agent *a = ctx;
     afirewall_rescan_if_mode_changed(a->firewall);
     live_update_all(a);
     if (a->port_forwards.billing) port_forwards_close_if_pausing(&a->port_forwards);
-    relink_widen_all(&a->core, a->view);
+    if (whole) relink_widen_all(&a->core, a->view);
     if (aview_has_rechecked(a->view))
         core_event(&a->core, &(struct rec_event){.kind = REC_EV_RESUME});
     if (a->traffic) traffic_update_routes_from_view(a->traffic);

@@ -14,11 +14,11 @@ struct net_thread {
     struct work_thread *thread;
     struct list waiting;
     struct net_thread_job *running; /* while set, the thread owns it and the next three fields */
-    unsigned news;
+    struct net_thread_news news;
     int wait_ms; /* the network library's next timeout; -1: none */
     struct net_thread_job dispatch;
     bool dispatching, closing;
-    void (*heard)(void *ctx, unsigned news);
+    net_thread_news_cb *heard;
     void *ctx;
     struct timer step;
     uv_poll_t polls[NET_FDS_MAX];
@@ -85,14 +85,14 @@ static void arm_dispatch_timer(struct net_thread *k) {
 static void on_job_finished(void *ctx) {
     struct net_thread *k = ctx;
     struct net_thread_job *j = k->running;
-    unsigned news = k->news;
+    const struct net_thread_news news = k->news;
     k->running = NULL;
-    k->news = 0;
+    k->news.events = 0;
     k->core->jobs--;
     if (!k->closing) arm_dispatch_timer(k);
     start_next_job(k);
     j->after(j);
-    if (news && k->heard) k->heard(k->ctx, news);
+    if (news.events && k->heard) k->heard(k->ctx, &news);
 }
 
 void net_thread_queue(struct net_thread *k, struct net_thread_job *j) {
@@ -102,11 +102,17 @@ void net_thread_queue(struct net_thread *k, struct net_thread_job *j) {
 }
 
 void net_thread_add_pending_event(struct net_thread *k, enum net_thread_event what) {
-    k->news |= what;
+    k->news.events |= what;
 }
 
-int net_thread_new(struct core *core, struct net *net, void (*heard)(void *ctx, unsigned news),
-                   void *ctx, struct net_thread **ret) {
+/* A job dispatches at most once. */
+void net_thread_report_lost_links(struct net_thread *k, const struct net_lost_links *lost) {
+    k->news.events |= NET_THREAD_LINKS;
+    k->news.lost = *lost;
+}
+
+int net_thread_new(struct core *core, struct net *net, net_thread_news_cb *heard, void *ctx,
+                   struct net_thread **ret) {
     struct net_thread *k = mem_zalloc(sizeof *k);
     if (!k) return -ENOMEM;
     *k = (struct net_thread){.core = core,

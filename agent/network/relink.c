@@ -149,6 +149,28 @@ void relink_check(struct core *core, const struct aview *view) {
     for (size_t i = 0; map_next(&core->rec.tasks, &i, NULL, &value);) look(core, view, value);
 }
 
+static bool had_link(const struct task *t, uint32_t network, const char *name) {
+    char sandbox[TASK_SANDBOX_MAX], own[NET_IFNAME_MAX];
+    for (size_t i = 0; t->st && i < t->st->spec->n_addresses; i++) {
+        if (t->st->spec->addresses[i]->network != network) continue;
+        task_sandbox_name(t->id, t->boot, t->attempt, sandbox);
+        net_link_name(sandbox, network, own);
+        return str_eq(own, name);
+    }
+    return false;
+}
+
+void relink_check_lost(struct core *core, const struct aview *view,
+                       const struct net_lost_links *lost) {
+    void *t;
+    for (size_t i = 0; map_next(&core->rec.tasks, &i, NULL, &t);) {
+        bool affected = lost->incomplete;
+        for (size_t k = 0; !affected && k < lost->n; k++)
+            affected = had_link(t, lost->v[k].network, lost->v[k].name);
+        if (affected) look(core, view, t);
+    }
+}
+
 /* ---- networks that grow ---- */
 
 static void widened(void *ctx) {

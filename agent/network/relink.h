@@ -8,11 +8,14 @@
 #include "agent/core/core.h"
 
 struct aview;
+struct net_lost_links;
 
-/* Checks all running tasks after interfaces were deleted. */
+/* Check all running tasks, or those that had one of the LOST interfaces. */
 void relink_check(struct core *core, const struct aview *view);
+void relink_check_lost(struct core *core, const struct aview *view,
+                       const struct net_lost_links *lost);
 
-/* Call the first when T starts running, the second after applying a view. */
+/* Call the first when T starts running, the second after applying a view in which networks may have grown. */
 void relink_widen(struct core *core, const struct aview *view, struct task *t);
 void relink_widen_all(struct core *core, const struct aview *view);
 

@@ -30,7 +30,7 @@ struct aview {
     struct core *core;
     struct net_thread *kernel;
     struct ports *ports;
-    void (*applied)(void *ctx, uint64_t idx);
+    aview_applied_cb *applied;
     void *ctx;
     struct agent_dns *dns;
     struct aegress *egress;
@@ -218,14 +218,14 @@ static void succeeded(struct aview *v) {
     if (w.whole) aprobes_set_peers(v->probes, w.own.number, w.peers, w.n_peers);
     if (w.egress.n) aegress_start_polling_counters(v->egress);
     uint64_t idx = w.idx;
-    bool ports = w.ports;
+    bool ports = w.ports, whole = w.whole;
     desired_net_fini(&w);
     if (v->look != LOOK_ASKED) timer_stop(&v->retry);
     v->failing = false;
     v->applied_idx = idx;
     if (ports) ports_update(v->ports);
     core_event(v->core, &(struct rec_event){.kind = REC_EV_VIEW, .idx = idx});
-    v->applied(v->ctx, idx);
+    v->applied(v->ctx, idx, whole);
     if (v->look == LOOK_NEW) v->look = LOOK_OLD;
 }
 
@@ -490,7 +490,7 @@ static void describe(void *arg, uint32_t address, struct agent_dns_task *ret) {
 }
 
 int aview_new(struct core *core, struct net_thread *kernel, struct ports *ports,
-              void (*on_applied)(void *ctx, uint64_t idx), void *ctx, struct aview **ret) {
+              aview_applied_cb *on_applied, void *ctx, struct aview **ret) {
     struct aview *v = mem_zalloc(sizeof *v);
     if (!v) return -ENOMEM;
     *v = (struct aview){.core = core,

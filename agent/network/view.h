@@ -16,9 +16,11 @@ struct aview;
 
 enum { VIEW_RETRY_MS = 1000 };
 
-/* APPLIED: version IDX is in the kernel. */
+/* Version IDX is in the kernel. Without WHOLE, existing networks have kept their subnets. */
+typedef void aview_applied_cb(void *ctx, uint64_t idx, bool whole);
+
 must_use int aview_new(struct core *core, struct net_thread *kernel, struct ports *ports,
-                       void (*applied)(void *ctx, uint64_t idx), void *ctx, struct aview **ret);
+                       aview_applied_cb *applied, void *ctx, struct aview **ret);
 void aview_changed(struct aview *v);
 /* Call when the set of forwarded ports may have changed. */
 void aview_ports_answered(struct aview *v);

@@ -627,10 +627,11 @@ void net_dispatch(struct net *n) {
         nft_stop_helper(n->nft);
         n->rest_mono_ms = 0;
     }
-    if (n->dirty.links && n->cfg.on_links) n->cfg.on_links(n->cfg.arg);
+    if (n->dirty.links && n->cfg.on_links) n->cfg.on_links(n->cfg.arg, &n->dirty.lost);
     if (n->dirty.others && n->cfg.on_others) n->cfg.on_others(n->cfg.arg);
     if (n->dirty.routes && n->cfg.on_routes) n->cfg.on_routes(n->cfg.arg);
     n->dirty.links = n->dirty.others = n->dirty.routes = false;
+    n->dirty.lost = (struct net_lost_links){0};
 }
 
 int net_timeout_ms(const struct net *n, int64_t now_mono_ms) {

@@ -29,6 +29,18 @@ struct net_reached {
     bool more; /* the list was truncated */
 };
 
+enum { NET_IFNAME_MAX = 16, NET_LOST_LINKS_MAX = 64 };
+
+/* Task links that were deleted. */
+struct net_lost_links {
+    struct {
+        uint32_t network;
+        char name[NET_IFNAME_MAX];
+    } v[NET_LOST_LINKS_MAX];
+    size_t n;
+    bool incomplete; /* any other may be gone too; net_link_exists tells */
+};
+
 struct net_config {
     uint32_t task_pool, task_pool_prefix; /* of networks without a subnet; host byte order */
     uint32_t vip_pool, vip_pool_prefix;
@@ -43,8 +55,7 @@ struct net_config {
                             * Copied. */
     /* The on_* callbacks are optional and run in net_dispatch. This one reports a repair or its failure. */
     void (*on_repair)(void *arg, const char *text);
-    /* Task links were removed; net_link_exists tells which. */
-    void (*on_links)(void *arg);
+    void (*on_links)(void *arg, const struct net_lost_links *lost);
     /* Another program changed its nftables rules (see firewall.h). */
     void (*on_others)(void *arg);
     /* The host's addresses, or its IP routes into Orlop's subnets, changed. */
@@ -165,7 +176,6 @@ struct egress_filter *net_egress_filter(struct net *n);
 must_use int net_commit_egress(struct net *n, struct err *err);
 
 /* Name of the host side of a task's link: "olv" + 12 characters made of sandbox and network. */
-enum { NET_IFNAME_MAX = 16 };
 void net_link_name(const char *sandbox, uint32_t network, char ret[static NET_IFNAME_MAX]);
 
 /* Does the link still exist? A veth goes with its namespace; its name and address are free only

@@ -165,6 +165,17 @@ static void note_link(struct watch_events *ev, uint32_t index, enum fastpath_lin
     if (ev->n_new_links <= WATCH_LINKS) ev->n_new_links++;
 }
 
+static void note_lost_link(struct watch_events *ev, const struct netlink_link *l) {
+    struct net_lost_links *lost = &ev->lost;
+    ev->links = true;
+    if (lost->n == NET_LOST_LINKS_MAX) {
+        lost->incomplete = true;
+        return;
+    }
+    lost->v[lost->n].network = l->group;
+    memcpy(lost->v[lost->n++].name, l->name, NET_IFNAME_MAX);
+}
+
 static void about_link(const struct nlmsghdr *h, struct watch_events *ev) {
     struct netlink_link l;
     if (netlink_parse_link(h, &l) < 0) return;
@@ -177,7 +188,7 @@ static void about_link(const struct nlmsghdr *h, struct watch_events *ev) {
         ev->devices = true;
     if (!str_starts(l.name, "ol") && h->nlmsg_type == RTM_NEWLINK) ev->host_links = true;
     if (!ours || !ifname_is_task_link(l.name)) return;
-    if (h->nlmsg_type == RTM_DELLINK) ev->links = true;
+    if (h->nlmsg_type == RTM_DELLINK) note_lost_link(ev, &l);
     if (h->nlmsg_type == RTM_DELLINK || fastpath_classify_link(&l))
         note_link(ev, l.index, h->nlmsg_type == RTM_DELLINK ? 0 : fastpath_classify_link(&l));
 }
@@ -326,7 +337,7 @@ static void drain_rt(struct watch *w, char *buf, struct watch_events *ev) {
         if (n == 0) return;
         if (n == -EINTR) continue;
         if (n < 0) {
-            ev->devices = ev->overlay = true;
+            ev->devices = ev->overlay = ev->links = ev->lost.incomplete = true;
             ev->n_new_links = WATCH_LINKS + 1;
             if (n != -ENOBUFS) return;
             continue;

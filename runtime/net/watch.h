@@ -6,6 +6,7 @@
 #define ORLOP_NET_WATCH_H
 
 #include "fastpath.h"
+#include "net.h"
 #include "netlink.h"
 
 struct watch {
@@ -28,12 +29,13 @@ enum { WATCH_LINKS = 64 };
 struct watch_events {
     bool tables;     /* another program changed the table `orlop` */
     bool others;     /* the rules of another program are different */
-    bool links;      /* a task's link has gone */
+    bool links;      /* a task's link has gone: see `lost` */
     bool devices;    /* a link, address, route or switch that matters to us changed */
     bool routes;     /* a host IP route into Orlop's subnets changed */
     bool overlay;    /* the overlay changed */
     bool host_links; /* an interface of the host changed, perhaps its MTU */
     char who[64];    /* "nft (pid 4711)"; "" = not known */
+    struct net_lost_links lost;
     struct {
         uint32_t index;
         enum fastpath_link kind; /* 0 = gone */

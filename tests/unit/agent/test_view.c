@@ -650,7 +650,8 @@ static void ports_answered(void *ctx) {
     aview_ports_answered(view);
 }
 
-static void view_applied(void *ctx, uint64_t at) {
+static void view_applied(void *ctx, uint64_t at, bool whole) {
+    (void) whole;
     (void) ctx;
     (void) at;
 }

@@ -28,8 +28,9 @@ static void on_repair(void *arg, const char *text) {
     w.n_said++;
 }
 
-static void on_links(void *arg) {
+static void on_links(void *arg, const struct net_lost_links *lost) {
     (void) arg;
+    assert_true(lost->n || lost->incomplete);
     w.n_links_gone++;
 }
 
