@@ -31,6 +31,7 @@
 #include "agent/snapshot/memory.h"
 #include "agent/snapshot/snapshots.h"
 #include "agent/task/actions.h"
+#include "agent/task/oom.h"
 #include "agent/usage/counters.h"
 #include "agent/volumes/mount_helper.h"
 #include "check.h"
@@ -300,6 +301,12 @@ int cgroup_read_usage(const char *parent, const char *name, struct cgroup_usage 
     (void) name;
     memset(ret, 0, sizeof *ret);
     return 0;
+}
+
+/* The simulated kernel kills nothing for lack of memory. */
+bool oom_was_shortage(struct oom *o, const struct task *t, const char *cgroup) {
+    (void) o, (void) t, (void) cgroup;
+    return false;
 }
 
 void counters_save_for_next_attempt(const struct paths *p, const Orlop__TaskSpec *spec,
