@@ -2,7 +2,8 @@
 # tests link neither libuv nor the runtime.
 add_library(orlop_agent_core STATIC
   health/health_state.c
-  reconcile/admit.c reconcile/advance.c reconcile/apps.c reconcile/attempt.c reconcile/reconcile.c reconcile/policy.c reconcile/task.c
+  reconcile/admit.c reconcile/advance.c reconcile/apps.c reconcile/attempt.c reconcile/reconcile.c reconcile/policy.c
+  reconcile/shutdown_order.c reconcile/task.c reconcile/timers.c reconcile/wakeups.c
   store/changes.c store/proxy.c store/store.c store/tables.c)
 target_link_libraries(orlop_agent_core PUBLIC orlop_options orlop_base orlop_proto PkgConfig::libuv)
 

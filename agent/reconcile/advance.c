@@ -42,6 +42,7 @@ static bool dependencies_hold_back(struct rec *r, struct task *t) {
     snprintf(text, sizeof text, "waiting for service %s, at most %d s", d->service,
              REC_DEPENDS_MS / 1000);
     say_waiting(r, t, text);
+    rec__wait_for_service(t, d->service);
     return true;
 }
 
@@ -62,8 +63,8 @@ static int64_t cost_of_look(const struct rec *r, const struct task *t) {
                       s->n_volumes * volumes);
 }
 
-/* That is asked anew at each event, and a tenant chooses how many wait, and for how much. So beyond its share they
- * stand in line. */
+/* The checks are repeated at each wakeup, and a tenant controls how many tasks wait and what a check costs. So they are
+ * rate limited. */
 static bool has_turn(struct rec *r, struct task *t) {
     if (!t->st->owner.set) return true;
     if (!t->run.turn_ms) {
@@ -99,17 +100,17 @@ static bool held_back(struct rec *r, struct task *t) {
     }
     const uint8_t *preparing = rec__tenant_preparing_counter(r, t);
     if (preparing && *preparing >= REC_PREPARES) {
-        rec__wait_for_other_apps(r, t);
+        rec__wait_in(t, &r->slot_waiters);
         return true;
     }
     if (!has_turn(r, t)) return true;
-    const struct task *holder = rec__blocker(r, t);
+    struct task *holder = rec__blocker(r, t);
     if (holder) {
         char text[ERR_TEXT_MAX];
         snprintf(text, sizeof text, "waiting for task %s to release its address or volume",
                  holder->id);
         say_waiting(r, t, text);
-        if (holder->app != t->app) rec__wait_for_other_apps(r, t);
+        rec__wait_in(t, &holder->wakeup.waiters);
         return true;
     }
     const char *mate = rec__missing_ns_owner(t);
@@ -118,6 +119,7 @@ static bool held_back(struct rec *r, struct task *t) {
         snprintf(text, sizeof text, "waiting for service %s to run, whose namespace it shares",
                  mate);
         say_waiting(r, t, text);
+        rec__wait_for_service(t, mate);
         return true;
     }
     return dependencies_hold_back(r, t);
@@ -193,7 +195,7 @@ static bool advance_preparing(struct rec *r, struct task *t) {
     uint32_t starting = *rec__starting_counter(r, t);
     if (!r->keeper_up) return false;
     if (starting && starting + rec__network_interface_count(t) > REC_STARTS) {
-        rec__wait_for_other_apps(r, t);
+        rec__wait_in(t, &r->slot_waiters);
         return false;
     }
     t->signals = t->st->orders.signals;
@@ -287,6 +289,13 @@ static bool is_hurried(const struct rec *r, const struct task *t) {
     return r->halting && r->now_ms >= r->hurry_ms && t->st && t->st->owner.set;
 }
 
+static void watch_namespace_owners(struct task *t) {
+    const char *services[SHARED_NS_MAX];
+    size_t n = shared_ns_services(t->st->spec->spec, services);
+    for (size_t i = 0; i < n; i++)
+        rec__wait_in(t, &t->app->tasks.v[t->run.mates[i]]->wakeup.waiters);
+}
+
 static bool advance_running(struct rec *r, struct task *t) {
     if (t->run.made == MADE_NOTHING && r->now_ms >= t->run.describe_after_ms) {
         t->run.made = MADE_DESCRIBING;
@@ -296,7 +305,7 @@ static bool advance_running(struct rec *r, struct task *t) {
     pass_signals(r, t);
     follow_pause(r, t);
     if (t->st->want == ORLOP__WANT__WANT_DRAIN) leave(r, t);
-    if (is_hurried(r, t) || (r->halting && !rec__dependants_live(t))) {
+    if (is_hurried(r, t) || (r->halting && !rec__waits_for_dependants(t))) {
         t->run.halted = true;
         rec__act(r, REC_NOTE, t, 0); /* before the signal: the next agent may see how it ends */
         rec__set_task_state(r, t, TASK_STOPPING, "node stopping");
@@ -316,7 +325,10 @@ static bool advance_running(struct rec *r, struct task *t) {
     /* The other's links and addresses are free when nobody is in its network any more. */
     if (r->halting || t->st->want != ORLOP__WANT__WANT_RUN) return false;
     const char *mate = rec__missing_ns_owner(t);
-    if (!mate) return false;
+    if (!mate) {
+        watch_namespace_owners(t);
+        return false;
+    }
     rec__set_reason(t, "restarting with service %s, whose namespace it shares", mate);
     rec__set_task_state(r, t, TASK_STOPPING, "namespace owner exited");
     return true;

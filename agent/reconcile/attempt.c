@@ -64,6 +64,8 @@ void rec__set_task_state(struct rec *r, struct task *t, enum task_state to, cons
     uint8_t *preparing =
         from == TASK_PREPARING || to == TASK_PREPARING ? rec__tenant_preparing_counter(r, t) : NULL;
     if (preparing) *preparing = (uint8_t) (*preparing + (to == TASK_PREPARING ? 1 : -1));
+    if (r->halting) rec__update_dependants(r, t, from);
+    rec__wake_waiters(r, t, from);
     t->state_since_ms = r->now_ms;
     t->deadline_ms = current_state_deadline(r, t);
     bool bounded = to == TASK_PREPARING || to == TASK_STARTING || to == TASK_DRAINING ||

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Internal interfaces of the reconciler: events (reconcile.c), initial state (admit.c), transitions (attempt.c),
- * wait conditions (advance.c), policies (policy.c) and the choice of tasks to advance (apps.c). Event loop only; no I/O. */
+ * wait conditions (advance.c), policies (policy.c) and the choice of tasks to advance (wakeups.c, timers.c).
+ * Event loop only; no I/O. */
 #ifndef ORLOP_AGENT_RECONCILE_INTERNAL_H
 #define ORLOP_AGENT_RECONCILE_INTERNAL_H
 
@@ -44,13 +45,28 @@ void rec__handle_container_exit(struct rec *r, struct task *t, const struct rec_
 
 must_use int rec__join_app(struct rec *r, struct task *t); /* -ENOMEM */
 void rec__leave_app(struct rec *r, struct task *t);
-/* These make apps due, for rec__advance_due_apps. */
-void rec__wake_app(struct rec *r, struct rec_app *app);
-void rec__wake_all_apps(struct rec *r);
-void rec__wake_contending_apps(struct rec *r);
-/* T is held back by something that a task of another app may release. */
-void rec__wait_for_other_apps(struct rec *r, const struct task *t);
-void rec__advance_due_apps(struct rec *r);
+void rec__free_apps(struct rec *r);
+
+/* wakeups.c. The rec__wait functions are for the task that is being advanced. */
+void rec__wait_in(struct task *t, struct list *queue);
+void rec__wait_for_service(struct task *t, const char *name); /* of T's app */
+void rec__wake_task(struct rec *r, struct task *t);
+void rec__wake_queue(struct rec *r, struct list *queue);
+/* Wakes the tasks that a change of T may concern. */
+void rec__wake_waiters(struct rec *r, struct task *t, int previous_state);
+void rec__cancel_wakeups(struct rec *r, struct task *t); /* before T is freed */
+void rec__advance_due_tasks(struct rec *r);
+
+/* timers.c */
+void rec__set_timer(struct rec *r, struct task *t);
+void rec__stop_timer(struct rec *r, struct task *t);
+struct task *rec__take_expired_timer(struct rec *r); /* NULL: none */
+
+/* shutdown_order.c. Recount whenever the assignment may have changed. */
+void rec__recount_dependants(struct rec *r);
+void rec__update_dependants(struct rec *r, const struct task *t, int previous_state);
+/* True if a task that depends on T has not stopped yet. T is woken when all have. */
+bool rec__waits_for_dependants(struct task *t);
 
 /* Discards T's prepared start. */
 void rec__discard_prepared(struct rec *r, struct task *t);
@@ -73,14 +89,13 @@ bool rec__never_again(const struct task *t); /* restart: no */
 /* True if another replica accepts new connections while T drains. */
 bool rec__drain_helps(struct rec *r, const struct task *t);
 /* Returns a task that must release an address, volume or root before T starts, or NULL. */
-const struct task *rec__blocker(const struct rec *r, const struct task *t);
+struct task *rec__blocker(const struct rec *r, const struct task *t);
 /* An upper bound on rec__blocker's comparisons per volume of T. */
 size_t rec__volumes_of_replicas(const struct task *t);
 const Orlop__Dependency *rec__missing_dependency(const struct rec *r, const struct task *t);
-/* Returns a service whose namespace T shares and that is not running or has exited since T started, or NULL. */
+/* Returns a service whose namespace T shares and that is not running or has exited since T started, or NULL.
+ * After NULL, T's `run.mates` has the indexes of the owners. */
 const char *rec__missing_ns_owner(struct task *t);
-/* True if a task that depends on T has not stopped yet. */
-bool rec__dependants_live(const struct task *t);
 int64_t rec__start_ms(const struct task *t); /* start timeout */
 int64_t rec__grace_ms(const struct task *t);
 int64_t rec__drain_ms(const struct task *t);

@@ -82,8 +82,7 @@ static bool share_volume(const struct task *a, const struct task *b) {
 }
 
 static bool same_service(const struct task *a, const struct task *b) {
-    return str_eq(a->st->spec->app, b->st->spec->app) &&
-           str_eq(a->st->spec->service, b->st->spec->service);
+    return a->service == b->service;
 }
 
 /* A container that is started again has the files of the task before, which must be out of them. */
@@ -93,10 +92,10 @@ static bool share_root(const struct task *t, const struct task *o) {
 }
 
 /* Replicas may share a volume; a replacement may not share it with the one on its way out. */
-const struct task *rec__blocker(const struct rec *r, const struct task *t) {
+struct task *rec__blocker(const struct rec *r, const struct task *t) {
     void *value;
     for (size_t i = 0; map_next(&r->tasks, &i, NULL, &value);) {
-        const struct task *o = value;
+        struct task *o = value;
         if (o == t || !o->st) continue;
         if (task_leaves(o) && share_root(t, o)) return o;
         if (!task_holds(o)) continue;
@@ -280,7 +279,7 @@ const struct task *rec_first_replica(const struct task *t, const char *service,
     return last_before(t, service, 1, false, next);
 }
 
-/* Each that runs is asked at every event: so first where its mate was, and only then from the beginning. */
+/* Every node event checks all running tasks, so the search starts where the owner was last found. */
 const char *rec__missing_ns_owner(struct task *t) {
     const char *joined[SHARED_NS_MAX];
     size_t n = shared_ns_services(t->st->spec->spec, joined);
@@ -303,22 +302,6 @@ int rec_volume_holders(const struct rec *r, struct map *ret) {
             e = map_set(ret, t->st->spec->volumes[k]->name, value);
     }
     return e;
-}
-
-static bool depends_on(const struct task *o, const struct task *t) {
-    const Orlop__Service *s = service_of(o);
-    for (size_t i = 0; s && i < s->n_depends_on; i++)
-        if (str_eq(s->depends_on[i]->service, t->st->spec->service)) return true;
-    return false;
-}
-
-bool rec__dependants_live(const struct task *t) {
-    for (size_t i = 0; t->st && i < t->app->tasks.n; i++) {
-        const struct task *o = t->app->tasks.v[i];
-        bool lives = o->state >= TASK_PREPARING && o->state <= TASK_CLOSING;
-        if (o != t && lives && depends_on(o, t)) return true;
-    }
-    return false;
 }
 
 int64_t rec__start_ms(const struct task *t) {

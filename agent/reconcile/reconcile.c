@@ -50,7 +50,10 @@ static int add_task(struct rec *r, const char *id, const struct astore_task *st)
     t->st = st;
     t->deadline_ms = INT64_MAX;
     t->parts.sockets = -1;
+    t->wakeup.serial = r->tasks_added++;
+    list_init(&t->wakeup.waiters);
 
+    if (array_grow(&r->timers.v, &r->timers.cap, map_len(&r->tasks) + 1) < 0) return -ENOMEM;
     if (rec__join_app(r, t) < 0) return -ENOMEM;
     if (map_set(&r->tasks, id, t) < 0) {
         rec__leave_app(r, t);
@@ -61,6 +64,7 @@ static int add_task(struct rec *r, const char *id, const struct astore_task *st)
 }
 
 static void delete_task(struct rec *r, struct task *t) {
+    rec__cancel_wakeups(r, t);
     rec__leave_app(r, t);
     mem_free(map_del(&r->tasks, t->id));
 }
@@ -409,13 +413,12 @@ static void dispatch_task_event(struct rec *r, const struct rec_event *ev) {
     struct task *t = map_get(&r->tasks, ev->task);
     if (!t || changes_nothing(t, ev)) return;
 
-    rec__wake_app(r, t->app);
-    rec__wake_contending_apps(r);
+    rec__wake_task(r, t);
+    rec__wake_waiters(r, t, t->state);
     on_task_event(r, t, ev);
 }
 
 static void dispatch_node_event(struct rec *r, const struct rec_event *ev) {
-    rec__wake_all_apps(r);
     if (ev->kind == REC_EV_LISTED) note_newest_entries(r, ev);
     if (ev->kind == REC_EV_SET) r->knows_takers = false;
     if (ev->kind == REC_EV_VIEW) r->view_idx = ev->idx;
@@ -427,8 +430,11 @@ static void dispatch_node_event(struct rec *r, const struct rec_event *ev) {
     }
     if (ev->kind == REC_EV_HALT && !r->halting) r->hurry_ms = r->now_ms + REC_HALT_MS;
     if (ev->kind == REC_EV_HALT) r->halting = true;
+
     void *t;
+    for (size_t i = 0; map_next(&r->tasks, &i, NULL, &t);) rec__wake_task(r, t);
     for (size_t i = 0; map_next(&r->tasks, &i, NULL, &t);) on_node_event(r, t, ev);
+    if (r->halting) rec__recount_dependants(r);
 }
 
 static int reserve(struct rec *r, struct rec_actions *out) {
@@ -446,28 +452,24 @@ int rec_step(struct rec *r, const struct rec_event *ev, struct rec_actions *out)
     r->now_ms = ev->now_ms;
     if (ev->task) dispatch_task_event(r, ev);
     if (is_node_event) dispatch_node_event(r, ev);
-    /* Thousands of an app's tasks can respond at once. */
-    if (!ev->more || !ev->task) rec__advance_due_apps(r);
+    /* Thousands of tasks can respond at once, and each may wake the same waiters. */
+    if (!ev->more || !ev->task) rec__advance_due_tasks(r);
     r->out = NULL;
     return 0;
 }
 
 void rec_init(struct rec *r, const struct rec_input *in, rec_trace_cb trace, void *ctx) {
     *r = (struct rec){.in = *in, .lease_end_ms = INT64_MIN, .trace = trace, .trace_ctx = ctx};
-    list_init(&r->due_apps);
-    list_init(&r->timed_apps);
-    list_init(&r->contending_apps);
+    list_init(&r->due);
+    list_init(&r->slot_waiters);
 }
 
 void rec_fini(struct rec *r) {
     void *value;
     for (size_t i = 0; map_next(&r->tasks, &i, NULL, &value);) mem_free(value);
-    for (size_t i = 0; map_next(&r->apps, &i, NULL, &value);) {
-        mem_free(((struct rec_app *) value)->tasks.v);
-        mem_free(value);
-    }
     map_fini(&r->tasks);
-    map_fini(&r->apps);
+    mem_free(r->timers.v);
+    rec__free_apps(r);
 }
 
 struct task *rec_task(const struct rec *r, const char *id) {

@@ -162,17 +162,24 @@ typedef void (*rec_trace_cb)(void *ctx, const struct task *t, const char *from, 
 /* The tasks of one app; strays have the name "". See apps.c. */
 struct rec_app {
     VEC(struct task *) tasks;
-    struct list due, timed, contending; /* in the lists of `struct rec` */
-    int64_t wake_ms;                    /* its earliest timer */
+    struct map services; /* struct rec_service */
+    char name[];
+};
+
+struct rec_service {
+    size_t n_tasks;
+    int live_dependants;               /* see shutdown_order.c */
+    struct list waiters, stop_waiters; /* see wakeups.c */
     char name[];
 };
 
 struct rec {
-    struct map tasks;            /* struct task */
-    struct map apps;             /* struct rec_app */
-    struct list due_apps;        /* to be advanced */
-    struct list timed_apps;      /* that have a timer */
-    struct list contending_apps; /* with a task that waits for another app */
+    struct map tasks;          /* struct task */
+    struct map apps;           /* struct rec_app */
+    struct list due;           /* tasks to be advanced */
+    struct list slot_waiters;  /* see wakeups.c */
+    VEC(struct task *) timers; /* a heap, with room for all tasks */
+    uint64_t tasks_added;
     struct rec_input in;
     bool keeper_up;       /* its list was received on this connection */
     bool halting;         /* the node is shutting down */
@@ -194,7 +201,7 @@ struct rec {
 void rec_init(struct rec *r, const struct rec_input *in, rec_trace_cb trace, void *ctx);
 void rec_fini(struct rec *r);
 
-/* Handles one event, replacing the contents of OUT. That of a task, and a tick, visit only the apps concerned.
+/* Handles one event, replacing the contents of OUT. That of a task, and a tick, visit only the tasks concerned.
  * After -ENOMEM nothing has changed: repeat the event, or exit. */
 must_use int rec_step(struct rec *r, const struct rec_event *ev, struct rec_actions *out);
 

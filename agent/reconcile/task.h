@@ -151,12 +151,31 @@ struct task_parts {
     struct list untold; /* session/: queue of unreported status changes */
 };
 
+/* A task's entry in a wait queue. */
+struct task_wait {
+    struct list link;
+    struct task *task;
+};
+
+/* When the reconciler advances a task. See wakeups.c and timers.c. */
+struct task_wakeup {
+    struct list due;                       /* in rec.due */
+    struct list waiters;                   /* the queue of the tasks that wait for this one */
+    struct task_wait waits[SHARED_NS_MAX]; /* only namespace owners need more than one */
+    size_t n_waits;
+    int64_t timer_ms;
+    size_t timer_position; /* in rec.timers, from 1; 0: no timer */
+    uint64_t serial;       /* the order in which tasks were added */
+};
+
 struct task {
     char id[TASK_ID_MAX];
     const struct astore_task
         *st;             /* the stored assignment; NULL: unknown to the store, or being deleted */
     struct rec_app *app; /* the reconciler's group of its app's tasks */
-    int state;           /* enum task_state */
+    struct rec_service *service;
+    struct task_wakeup wakeup;
+    int state; /* enum task_state */
     int64_t state_since_ms;
     int64_t deadline_ms; /* of the state; INT64_MAX: it may wait for ever */
     unsigned pending;    /* enum task_pending */

@@ -31,7 +31,7 @@ set_source_files_properties(test_traffic.c PROPERTIES COMPILE_OPTIONS -Wno-write
 orlop_unit_test(test_agent_costs SOURCES test_costs.c streams.c world.c LIBS orlop_agent)
 target_link_options(test_agent_costs PRIVATE -Wl,--wrap=strcmp -Wl,--wrap=astore_volumes_gone
   -Wl,--wrap=cleanup_attempt -Wl,--wrap=net_link_exists -Wl,--wrap=net_link_delete -Wl,--wrap=core_event
-  -Wl,--wrap=astore_task -Wl,--wrap=cleanup_task -Wl,--wrap=core_task_event)
+  -Wl,--wrap=astore_task -Wl,--wrap=cleanup_task -Wl,--wrap=core_task_event -Wl,--wrap=rec__advance)
 orlop_unit_test(test_agent_conduit SOURCES test_conduit.c LIBS orlop_agent)
 orlop_unit_test(test_agent_fill SOURCES test_fill.c LIBS orlop_agent)
 target_link_options(test_agent_fill PRIVATE -Wl,--wrap=renameat -Wl,--wrap=fsync -Wl,--wrap=sys_obey_quotas

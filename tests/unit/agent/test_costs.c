@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Work on the agent's loop grows with the sum of what a tenant has, never with the product. Counted in names that
- * are compared. */
+ * are compared, and in visits of the reconciler to a task. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -27,6 +27,7 @@ enum { MANY = 100, EACH = 10 }; /* comparisons for each of them, at most */
 static struct world w;
 static struct agent agent;
 static _Thread_local size_t compared;
+static size_t visits;
 static bool linked, cleaned; /* the one task has its link; it was told to be cleaned */
 
 /* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
@@ -42,6 +43,13 @@ void __wrap_core_event(struct core *c, const struct rec_event *ev);
 struct astore_task *__wrap_astore_task(const struct astore *s, const char *id);
 int __wrap_cleanup_task(const struct paths *p, const char *task, struct err *err);
 void __wrap_core_task_event(struct core *c, enum rec_event_kind kind, const char *task);
+bool __real_rec__advance(struct rec *r, struct task *t);
+bool __wrap_rec__advance(struct rec *r, struct task *t);
+
+bool __wrap_rec__advance(struct rec *r, struct task *t) {
+    visits++;
+    return __real_rec__advance(r, t);
+}
 
 void __wrap_core_task_event(struct core *c, enum rec_event_kind kind, const char *task) {
     (void) c, (void) kind, (void) task;
@@ -255,6 +263,96 @@ static void test_reconnection_and_shutdown_are_linear(void **state) {
     assert_int_equal(rec_task(&w.rec, "1.2.7")->state, TASK_STOPPING);
 }
 
+enum { DB = 1, WEB, SIDECAR };
+
+static const char *replica(unsigned service, unsigned i) {
+    static char id[32];
+    snprintf(id, sizeof id, "1.%u.%u", service, i);
+    return id;
+}
+
+static int state_of(unsigned service, unsigned i) {
+    return rec_task(&w.rec, replica(service, i))->state;
+}
+
+/* MANY replicas of db, and as many of web, which depends on it. */
+static void run_one_large_app(void) {
+    struct world_task t = {.service = "db", .restart = ORLOP__RESTART_POLICY__CONDITION__ALWAYS};
+    for (unsigned i = 0; i < MANY; i++) {
+        t.id = replica(DB, i);
+        world_run(&w, &t);
+    }
+    t.service = "web";
+    t.depends = "db";
+    t.condition = ORLOP__DEPENDENCY__CONDITION__STARTED;
+    for (unsigned i = 0; i < MANY; i++) {
+        t.id = replica(WEB, i);
+        world_run(&w, &t);
+    }
+    compared = visits = 0;
+}
+
+static void test_an_event_visits_only_its_task_and_those_that_wait_for_it(void **state) {
+    (void) state;
+    run_one_large_app();
+    world_run(&w,
+              &(struct world_task){.id = replica(SIDECAR, 0), .service = "side", .shares = "db"});
+
+    visits = 0;
+    world_exited(&w, replica(DB, 7), 1, 0);
+    assert_in_range(visits, 1, EACH);
+    assert_int_equal(state_of(SIDECAR, 0), TASK_RUNNING);
+
+    visits = 0;
+    world_exited(&w, replica(DB, 0), 1, 0);
+    assert_in_range(visits, 2, EACH); /* the sidecar looks for its owner */
+}
+
+static void exit_and_clean(unsigned service, unsigned i) {
+    assert_int_equal(state_of(service, i), TASK_STOPPING);
+    world_exited(&w, replica(service, i), 1, 0);
+    world_simple(&w, REC_EV_CLEANED, replica(service, i));
+}
+
+static void test_the_shutdown_of_one_large_app_is_linear(void **state) {
+    (void) state;
+    run_one_large_app();
+    world_simple(&w, REC_EV_HALT, NULL);
+    for (unsigned i = 0; i < MANY; i++) {
+        assert_int_equal(state_of(DB, i), TASK_RUNNING);
+        exit_and_clean(WEB, i);
+    }
+    for (unsigned i = 0; i < MANY; i++) exit_and_clean(DB, i);
+
+    assert_true(rec_halted(&w.rec));
+    assert_in_range(visits, 2 * MANY, 2 * MANY * EACH);
+    assert_in_range(compared, 0, 2 * MANY * 2 * EACH);
+}
+
+/* The tasks get their deadlines in a scrambled order, and every third one exits before its deadline. */
+static void test_a_timer_visits_only_its_task(void **state) {
+    enum { STRIDE = 37 }; /* coprime to MANY */
+    (void) state;
+    for (unsigned i = 0; i < MANY; i++) {
+        unsigned n = i * STRIDE % MANY;
+        struct world_task t = {.id = replica(WEB, n), .service = "web"};
+        world_run(&w, &t);
+        t.want = ORLOP__WANT__WANT_STOP;
+        t.orders = (Orlop__TaskOrders){.has_timeout = true, .timeout_ms = n + 1};
+        world_want(&w, &t);
+    }
+    for (unsigned n = 0; n < MANY; n += 3) world_exited(&w, replica(WEB, n), 1, 0);
+
+    visits = 0;
+    for (unsigned n = 0; n < MANY; n++) {
+        if (n % 3) assert_int_equal(rec_next_ms(&w.rec), w.now_ms + 1);
+        assert_int_equal(state_of(WEB, n), n % 3 ? TASK_STOPPING : TASK_CLOSING);
+        world_tick(&w, 1);
+        assert_int_equal(state_of(WEB, n), TASK_CLOSING);
+    }
+    assert_in_range(visits, 1, 2 * MANY);
+}
+
 static struct world_task with_address(unsigned i, Orlop__Want want) {
     static char id[32];
     snprintf(id, sizeof id, "1.1.%u", i);
@@ -305,10 +403,8 @@ static void test_answers_that_come_at_once_cost_one_look_at_all(void **state) {
     w.now_ms = clock_mono_ms() + DEFAULT_DRAIN_MS * 1000; /* no deadline passes */
     drain_many();
     c->rec = w.rec; /* borrowed; a list's head cannot be copied */
-    list_init(&c->rec.due_apps);
-    list_init(&c->rec.timed_apps);
-    list_init(&c->rec.contending_apps);
-    list_move_all(&c->rec.timed_apps, &w.rec.timed_apps);
+    list_init(&c->rec.due);
+    list_init(&c->rec.slot_waiters);
     c->ops = &ops;
     c->ctx = c;
     list_init(&c->events);
@@ -396,6 +492,9 @@ int main(void) {
         T(test_who_shares_a_namespace_costs_an_event_little),
         T(test_an_event_visits_only_its_own_app),
         T(test_reconnection_and_shutdown_are_linear),
+        T(test_an_event_visits_only_its_task_and_those_that_wait_for_it),
+        T(test_the_shutdown_of_one_large_app_is_linear),
+        T(test_a_timer_visits_only_its_task),
         T(test_who_drain_look_at_the_services_once),
         T(test_answers_that_come_at_once_cost_one_look_at_all),
         T(test_a_halt_saves_no_time_on_a_tenants_links),

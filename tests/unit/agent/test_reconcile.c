@@ -776,9 +776,9 @@ static void test_join_waits_for_the_other_and_follows_it(void **state) {
                      "1.1.0 ! forget 1\n"
                      "1.1.0 ! unwatch\n"
                      "1.1.0 = 1.2 PREPARING: exited with code 1; starts again in 100 ms\n"
+                     "1.1.0 ! clean 1\n"
                      "1.2.0 ! unwatch\n"
-                     "1.2.0 ! signal\n"
-                     "1.1.0 ! clean 1\n");
+                     "1.2.0 ! signal\n");
     world_exited(&w, "1.2.0", 1, BY_KILL); /* it has no restart policy: nobody asks it */
     world_simple(&w, REC_EV_CLEANED, "1.2.0");
     world_expect(

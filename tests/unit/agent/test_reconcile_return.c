@@ -439,10 +439,10 @@ static void test_halt_stops_dependants_first_and_keeps_tasks(void **state) {
                      "1.2.0 ! forget 1\n"
                      "1.2.0 = 1.1 STOPPING: the node was stopped\n"
                      "1.2.0 ! note\n"
+                     "1.2.0 ! clean 1\n"
                      "1.1.0 ! note\n"
                      "1.1.0 ! unwatch\n"
-                     "1.1.0 ! signal\n"
-                     "1.2.0 ! clean 1\n");
+                     "1.1.0 ! signal\n");
     world_exited(&w, "1.1.0", 1, EXIT_0);
     world_simple(&w, REC_EV_CLEANED, "1.1.0");
     assert_false(rec_halted(&w.rec));
