@@ -69,14 +69,27 @@ static void delete_task(struct rec *r, struct task *t) {
     mem_free(map_del(&r->tasks, t->id));
 }
 
+/* Whether the next row with an assignment, from *POS on, has ST. If so, *POS moves past it. */
+static bool is_next_row(const struct rec *r, size_t *pos, const struct astore_task *st) {
+    void *value;
+    for (size_t at = *pos; map_next(&r->tasks, &at, NULL, &value); *pos = at) {
+        const struct task *t = value;
+        if (!t->st) continue;
+        if (t->st == st) *pos = at;
+        return t->st == st;
+    }
+    return false;
+}
+
 /* A row for every task of the store and of the keeper's list; the only allocation of a step but the actions.
  * No other event makes one: it may be late, and of a task that is deleted. */
 static int attach(struct rec *r, const struct rec_event *ev) {
     const char *key;
     void *value;
     int e = 0;
-    for (size_t i = 0; e == 0 && map_next(r->in.tasks, &i, &key, &value);)
-        e = add_task(r, key, value);
+    /* Both maps are in the order of arrival, which spares known tasks a lookup. */
+    for (size_t i = 0, row = 0; e == 0 && map_next(r->in.tasks, &i, &key, &value);)
+        if (!is_next_row(r, &row, value)) e = add_task(r, key, value);
     for (size_t i = 0; e == 0 && ev->kind == REC_EV_LISTED && i < ev->n_list; i++)
         e = add_task(r, ev->list[i].task, NULL);
     return e;
@@ -418,6 +431,17 @@ static void dispatch_task_event(struct rec *r, const struct rec_event *ev) {
     on_task_event(r, t, ev);
 }
 
+/* Whether T already is what its assignment says, and waits for nothing. Most tasks are, at any update of the node. */
+static bool is_at_rest(const struct task *t) {
+    const struct astore_task *st = t->st;
+    if (!st || !st->in_set || st->amended || t->wakeup.n_waits) return false;
+    if (t->state == TASK_GONE) return true;
+
+    bool has_orders =
+        st->orders.signals != t->signals || st->orders.pause_attempt || t->run.freezing;
+    return t->state == TASK_RUNNING && st->want == ORLOP__WANT__WANT_RUN && !has_orders;
+}
+
 static void dispatch_node_event(struct rec *r, const struct rec_event *ev) {
     if (ev->kind == REC_EV_LISTED) note_newest_entries(r, ev);
     if (ev->kind == REC_EV_SET) r->knows_takers = false;
@@ -432,7 +456,9 @@ static void dispatch_node_event(struct rec *r, const struct rec_event *ev) {
     if (ev->kind == REC_EV_HALT) r->halting = true;
 
     void *t;
-    for (size_t i = 0; map_next(&r->tasks, &i, NULL, &t);) rec__wake_task(r, t);
+    bool is_update = (ev->kind == REC_EV_SET || ev->kind == REC_EV_VIEW) && !r->halting;
+    for (size_t i = 0; map_next(&r->tasks, &i, NULL, &t);)
+        if (!is_update || !is_at_rest(t)) rec__wake_task(r, t);
     for (size_t i = 0; map_next(&r->tasks, &i, NULL, &t);) on_node_event(r, t, ev);
     if (r->halting) rec__recount_dependants(r);
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Decides which tasks a step advances. A task is due
- * - after an event of its own, or of the whole node;
+ * - after an event of its own, or of the whole node. A new assignment or view skips the tasks that are at rest;
  * - when its timer expires (timers.c);
  * - when a wait queue that it is in is woken.
  *
@@ -23,7 +23,7 @@ void rec__wait_in(struct task *t, struct list *queue) {
     list_add_tail(queue, &wait->link);
 }
 
-/* A service without tasks on this node can change only with the assignment, which wakes all tasks. */
+/* A service without tasks on this node can change only with the assignment, which wakes all tasks that wait. */
 void rec__wait_for_service(struct task *t, const char *name) {
     struct rec_service *service = map_get(&t->app->services, name);
     if (service) rec__wait_in(t, &service->waiters);

@@ -308,6 +308,17 @@ static void test_an_event_visits_only_its_task_and_those_that_wait_for_it(void *
     assert_in_range(visits, 2, EACH); /* the sidecar looks for its owner */
 }
 
+static void test_an_assignment_visits_only_the_tasks_that_it_changes(void **state) {
+    (void) state;
+    run_one_large_app();
+    world_run(&w, &(struct world_task){.id = replica(SIDECAR, 0), .service = "side"});
+    world_want(&w, &(struct world_task){
+                       .id = replica(DB, 7), .service = "db", .want = ORLOP__WANT__WANT_STOP});
+    assert_int_equal(state_of(DB, 7), TASK_STOPPING);
+    assert_in_range(visits, 2, MANY / 2);
+    assert_in_range(compared, 0, MANY);
+}
+
 static void exit_and_clean(unsigned service, unsigned i) {
     assert_int_equal(state_of(service, i), TASK_STOPPING);
     world_exited(&w, replica(service, i), 1, 0);
@@ -493,6 +504,7 @@ int main(void) {
         T(test_an_event_visits_only_its_own_app),
         T(test_reconnection_and_shutdown_are_linear),
         T(test_an_event_visits_only_its_task_and_those_that_wait_for_it),
+        T(test_an_assignment_visits_only_the_tasks_that_it_changes),
         T(test_the_shutdown_of_one_large_app_is_linear),
         T(test_a_timer_visits_only_its_task),
         T(test_who_drain_look_at_the_services_once),
