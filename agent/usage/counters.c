@@ -155,21 +155,23 @@ static bool add_earlier_attempt_counters(const struct paths *p, struct counted *
     return true;
 }
 
+/* Asks for each interface, because /proc/net/dev lists those of all containers. */
 static void read_final_network_counters(const Orlop__TaskSpec *spec, struct counted *t) {
-    struct map links = {0};
-    auto_free char *text = read_proc_file("/proc/thread-self/net/dev");
-    auto_free uint32_t *networks = mem_array(spec->n_addresses, sizeof *networks);
+    _Static_assert((int) LINK_KINDS == NET_LINK_COUNTERS, "the same counters, in the same order");
     /* If the interfaces are gone already, the sums of earlier attempts still carry over. */
     for (size_t i = 0; i < LINK_KINDS; i++)
         t->values[COUNTER_RECEIVED_BYTES + i] = t->values[COUNTER_SENT_BYTES + i] = 0;
-    if (!text || !networks) return;
-    for (size_t i = 0; i < spec->n_addresses; i++) networks[i] = spec->addresses[i]->network;
-    index_net_dev_lines(text, &links);
-    t->networks = networks;
-    t->n_networks = spec->n_addresses;
-    read_task_network_counters(&links, t);
-    t->networks = NULL;
-    map_fini(&links);
+
+    for (size_t i = 0; i < spec->n_addresses; i++) {
+        char name[NET_IFNAME_MAX];
+        struct net_link_counters host;
+        net_link_name(t->sandbox, spec->addresses[i]->network, name);
+        if (net_link_read_counters(name, &host) < 0) continue;
+        for (size_t k = 0; k < LINK_KINDS; k++) {
+            t->values[COUNTER_RECEIVED_BYTES + k] += (int64_t) host.sent[k];
+            t->values[COUNTER_SENT_BYTES + k] += (int64_t) host.received[k];
+        }
+    }
 }
 
 bool counters_read_final(const struct paths *p, const Orlop__TaskSpec *spec, char *sandbox,

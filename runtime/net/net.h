@@ -178,6 +178,13 @@ must_use int net_commit_egress(struct net *n, struct err *err);
 /* Name of the host side of a task's link: "olv" + 12 characters made of sandbox and network. */
 void net_link_name(const char *sandbox, uint32_t network, char ret[static NET_IFNAME_MAX]);
 
+/* [any] The counters of one link, as the host sees them: bytes, packets, errors and drops. -ENODEV. */
+enum { NET_LINK_COUNTERS = 4 };
+struct net_link_counters {
+    uint64_t received[NET_LINK_COUNTERS], sent[NET_LINK_COUNTERS];
+};
+must_use int net_link_read_counters(const char *name, struct net_link_counters *ret);
+
 /* Does the link still exist? A veth goes with its namespace; its name and address are free only
  * then. */
 bool net_link_exists(const char *name);
