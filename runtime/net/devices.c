@@ -229,12 +229,7 @@ static int remove_gateway(struct devices *d, const struct snapshot *s,
 }
 
 static bool wanted_gateway(const struct net__state *want, const struct netlink_link *l) {
-    char name[IF_NAMESIZE];
-    for (size_t i = 0; i < want->n_networks; i++) {
-        ifname_of_gateway(want->networks[i].id, name);
-        if (str_eq(name, l->name)) return true;
-    }
-    return false;
+    return net__state_network(want, NET__GROUP_BASE | ifname_gateway_number(l->name)) != NULL;
 }
 
 static bool our_gateway(const struct netlink_link *l) {
@@ -333,6 +328,57 @@ int devices_ensure(struct devices *d, const struct net__state *want, struct buf 
     snapshot_fini(&s);
     return r;
 }
+
+/* --- single networks --- */
+
+/* A network that changes in place, or is refused, may have task links whose routes need repair. */
+static bool only_come_and_go(const struct net__state *a, const struct net__state *b) {
+    for (size_t i = 0; i < a->n_networks; i++) {
+        const struct net__network *n = &a->networks[i], *other = net__state_network(b, n->id);
+        if (other ? memcmp(n, other, sizeof *n) != 0 : n->refused) return false;
+    }
+    return true;
+}
+
+static int remove_network(struct devices *d, const struct net__network *n) {
+    char name[IF_NAMESIZE];
+    ifname_of_gateway(n->id, name);
+    uint32_t index = ifname_index(name);
+    if (!index) return -ENODEV;
+    int r = address_change(d, false, index, n->gateway);
+    return r < 0 ? r : link_remove(index);
+}
+
+static int add_network(struct devices *d, const struct net__network *n, struct buf *log) {
+    struct snapshot s = {0}; /* without links, so that the device is created */
+    int r = take_list(d, RTM_GETADDR, sizeof(struct ifaddrmsg), on_address, &s.n_addresses, &s);
+    for (size_t i = 0; r == 0 && i < s.n_addresses; i++)
+        if (value_subnets_overlap(n->subnet, n->prefix_len, s.addresses[i].address,
+                                  s.addresses[i].prefix_len))
+            r = -EADDRINUSE; /* for find_conflict to describe */
+    if (r == 0) r = ensure_gateway(d, &s, n, log, NULL);
+    snapshot_fini(&s);
+    return r;
+}
+
+bool devices_change(struct devices *d, const struct net__state *old, const struct net__state *want,
+                    struct buf *log) {
+    enum { FEW = 8 }; /* each new one lists all addresses */
+    if (want->dual_stack || d->conflict[0] || want->n_networks > old->n_networks + FEW)
+        return false;
+    if (!only_come_and_go(old, want) || !only_come_and_go(want, old)) return false;
+
+    int r = iproute_ensure(&d->rt, want, log, NULL);
+    for (size_t i = 0; r == 0 && i < old->n_networks; i++)
+        if (!net__state_network(want, old->networks[i].id))
+            r = remove_network(d, &old->networks[i]);
+    for (size_t i = 0; r == 0 && i < want->n_networks; i++)
+        if (!net__state_network(old, want->networks[i].id))
+            r = add_network(d, &want->networks[i], log);
+    return r == 0;
+}
+
+/* --- life cycle --- */
 
 int devices_open(struct devices *d, const struct net_config *cfg, struct err *err) {
     *d = (struct devices){.record = cfg->record};

@@ -25,6 +25,11 @@ void devices_close(struct devices *d); /* leaves the kernel as it is */
 must_use int devices_ensure(struct devices *d, const struct net__state *want, struct buf *log,
                             struct err *err);
 
+/* Creates and removes only the gateways of the networks that came or went since OLD, whose devices must be intact.
+ * False: call devices_ensure, which also reports any error. */
+must_use bool devices_change(struct devices *d, const struct net__state *old,
+                             const struct net__state *want, struct buf *log);
+
 /* Removes Orlop's devices and restores the uplinks' forwarding settings. */
 must_use int devices_remove(struct devices *d, struct err *err);
 

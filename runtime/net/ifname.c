@@ -17,6 +17,11 @@ bool ifname_is_gateway(const char *name) {
     return str_starts(name, "olg") && str_to_u32(name + 3, 0xffff, &n) == 0;
 }
 
+uint32_t ifname_gateway_number(const char *name) {
+    uint32_t n;
+    return str_to_u32(name + 3, 0xffff, &n) == 0 ? n : 0;
+}
+
 bool ifname_is_task_link(const char *name) {
     return str_starts(name, "olv");
 }

@@ -9,6 +9,7 @@
 
 void ifname_of_gateway(uint32_t network, char ret[static IF_NAMESIZE]);
 bool ifname_is_gateway(const char *name);
+uint32_t ifname_gateway_number(const char *name); /* of a gateway: the low half of its network ID */
 bool ifname_is_task_link(const char *name);
 
 /* Returns the link's index or 0. Unlike if_nametoindex(3), a miss does not run modprobe twice. */

@@ -43,6 +43,7 @@ enum {
     RETRY_MS = 2000, /* a repair that failed */
     REPORT_MAX = 4096,
     LINKS_MS = 20,   /* as long for links as for all else */
+    FEW_LINKS = 4,   /* notifications that are handled however long it takes */
     REST_MS = 30000, /* idle time after which orlop-nft is stopped */
     HOLD_TRIES = 200,
     HOLD_RETRY_MS = 10,
@@ -61,9 +62,10 @@ struct net {
     struct ct_quota excess;
     struct egress_filter egress;
     struct multicast multicast;
-    struct net__state *loaded; /* what the kernel holds, if nobody touched it */
-    bool whole;                /* the tables are not known to be ours: load all of it */
-    bool not_admitted;         /* no `dup`: told once */
+    struct net__state *loaded;         /* what the kernel holds, if nobody touched it */
+    const struct net__state *applying; /* during net_apply: what replaces it */
+    bool whole;                        /* the tables are not known to be ours: load all of it */
+    bool not_admitted;                 /* no `dup`: told once */
     bool applied;              /* before the first view, what an earlier agent left is right */
     bool new_key;              /* peers that are known already have to be looked at again */
     struct watch_events dirty; /* to repair */
@@ -167,6 +169,13 @@ static bool concerns(const void *arg, uint32_t subnet, uint32_t prefix_len) {
     return meet;
 }
 
+static bool has_gateway(const void *arg, uint32_t network) {
+    const struct net *n = arg;
+    const struct net__network *w =
+        net__state_network(n->applying ? n->applying : n->loaded, network);
+    return w && !w->refused;
+}
+
 int net_open(const struct net_config *cfg, struct net **ret, struct err *err) {
     int r = subnet_check_pools(cfg, err);
     if (r < 0) return r;
@@ -192,7 +201,8 @@ int net_open(const struct net_config *cfg, struct net **ret, struct err *err) {
     wireguard_init(&n->wireguard, n->key_path);
     if (r == 0) take_key(n);
     n->watch.concerns = concerns;
-    n->watch.concerns_arg = n;
+    n->watch.has_gateway = has_gateway;
+    n->watch.arg = n;
     if (r == 0) n->watch.route_port = mnl_socket_get_portid(n->devices.rt.socket);
     n->conntrack.fastpath = &n->fastpath;
     if (r == 0) r = conntrack_open(&n->conntrack, err);
@@ -416,22 +426,31 @@ int net_apply(struct net *n, const struct net_view *want, struct err *err) {
     struct net__state *wanted = NULL;
     int r = plan_ipv6(n, want, err);
     if (r == 0) r = net__state_from_view(&n->cfg, want, &wanted, err);
-    if (r == 0) r = subnet_mark_host_conflicts(&n->devices.rt, &n->cfg, wanted, err);
+    bool devices_intact = !n->whole && !n->dirty.devices;
+    if (r == 0)
+        r = subnet_mark_host_conflicts(&n->devices.rt, &n->cfg, devices_intact ? n->loaded : NULL,
+                                       wanted, err);
     if (r < 0) {
         net__state_free(wanted);
         return r;
     }
     struct buf log;
     buf_init(&log, REPORT_MAX);
-    if (n->whole || n->dirty.devices || !same_networks(n->loaded, wanted))
-        r = ensure_devices(n, wanted, &log, err);
+    n->applying = wanted;
+    bool devices_done = devices_intact && (same_networks(n->loaded, wanted) ||
+                                           devices_change(&n->devices, n->loaded, wanted, &log));
+    if (!devices_done) r = ensure_devices(n, wanted, &log, err);
     if (r == 0) settle_overlay(n, wanted, &log);
     if (r == 0) n->new_key = false;
     buf_fini(&log);
     if (r == 0 && egress_filter_apply(&n->egress, want) < 0) r = err_set(err, -ENOMEM, "egress");
     if (r == 0 && multicast_apply(&n->multicast, want) < 0) r = err_set(err, -ENOMEM, "multicast");
     if (r == 0) r = replace(n, wanted, err);
-    if (r < 0 && n->loaded != wanted) net__state_free(wanted);
+    n->applying = NULL;
+    if (r < 0 && n->loaded != wanted) {
+        n->dirty.devices |= !same_networks(n->loaded, wanted);
+        net__state_free(wanted);
+    }
     return r;
 }
 
@@ -596,9 +615,11 @@ static void settle_links(struct net *n) {
     if (!noted || now < n->links_after_mono_ms) return;
     n->links_after_mono_ms = now + LINKS_MS;
     if (fastpath_link_scan_is_running(&n->fastpath)) return;
-    for (; noted <= WATCH_LINKS && done < noted && clock_mono_ms() - now <= LINKS_MS; done++)
+    for (; noted <= WATCH_LINKS && done < noted; done++) {
+        if (noted > FEW_LINKS && clock_mono_ms() - now > LINKS_MS) break;
         fastpath_link(&n->fastpath, &n->devices.rt, n->dirty.new_links[done].index,
                       n->dirty.new_links[done].kind);
+    }
     if (done < noted) fastpath_start_link_scan(&n->fastpath);
     n->dirty.n_new_links = 0;
     n->links_after_mono_ms = 0;

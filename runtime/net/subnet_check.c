@@ -33,11 +33,13 @@ int subnet_check_free(struct netlink *rt, const struct net_config *cfg, const st
 }
 
 int subnet_mark_host_conflicts(struct netlink *rt, const struct net_config *cfg,
-                               struct net__state *s, struct err *err) {
+                               const struct net__state *intact, struct net__state *s,
+                               struct err *err) {
     for (size_t i = 0; i < s->n_networks; i++) {
         struct net__network *n = &s->networks[i];
         char gateway[IF_NAMESIZE];
-        if (n->refused) continue;
+        const struct net__network *known = intact ? net__state_network(intact, n->id) : NULL;
+        if (n->refused || (known && !known->refused)) continue;
         ifname_of_gateway(n->id, gateway);
         int r = net_link_exists(gateway) ? 0 : subnet_check_free(rt, cfg, s, n, NULL);
         if (r < 0 && r != -EADDRINUSE) return err_set(err, r, "cannot list the routes");

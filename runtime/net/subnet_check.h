@@ -11,8 +11,10 @@ must_use int subnet_check_pools(const struct net_config *cfg, struct err *err);
 must_use int subnet_check_free(struct netlink *rt, const struct net_config *cfg,
                                const struct net__state *s, const struct net__network *n,
                                struct err *err);
-/* Marks such networks as NET__TAKEN, unless they exist already: devices_ensure reports later conflicts. */
+/* Marks such networks as NET__TAKEN, unless they exist already: devices_ensure reports later conflicts. The networks
+ * of INTACT, which may be NULL, are known to exist. */
 must_use int subnet_mark_host_conflicts(struct netlink *rt, const struct net_config *cfg,
-                                        struct net__state *s, struct err *err);
+                                        const struct net__state *intact, struct net__state *s,
+                                        struct err *err);
 
 #endif

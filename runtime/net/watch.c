@@ -176,9 +176,19 @@ static void note_lost_link(struct watch_events *ev, const struct netlink_link *l
     memcpy(lost->v[lost->n++].name, l->name, NET_IFNAME_MAX);
 }
 
-static void about_link(const struct nlmsghdr *h, struct watch_events *ev) {
+/* True for the notifications that result from creating or removing a network's own gateway. */
+static bool is_gateway_as_wanted(const struct watch *w, const struct nlmsghdr *h,
+                                 const struct netlink_link *l) {
+    if (!w->has_gateway || !ifname_is_gateway(l->name) ||
+        l->group != (NET__GROUP_BASE | ifname_gateway_number(l->name)))
+        return false;
+    bool works = h->nlmsg_type == RTM_NEWLINK && l->up;
+    return works == w->has_gateway(w->arg, l->group);
+}
+
+static void about_link(const struct watch *w, const struct nlmsghdr *h, struct watch_events *ev) {
     struct netlink_link l;
-    if (netlink_parse_link(h, &l) < 0) return;
+    if (netlink_parse_link(h, &l) < 0 || is_gateway_as_wanted(w, h, &l)) return;
     bool ours = (l.group & 0xffff0000) == NET__GROUP_BASE;
     if ((str_eq(l.name, OVERLAY_DEVICE) || str_eq(l.name, WIREGUARD_DEVICE)) &&
         (h->nlmsg_type == RTM_DELLINK || !l.up))
@@ -197,7 +207,7 @@ static void about_route(const struct nlmsghdr *h, uint32_t own_port, struct watc
     if (mnl_nlmsg_get_payload_len(h) < sizeof(struct rtmsg)) return;
     const struct rtmsg *rt = mnl_nlmsg_get_payload(h);
     if (rt->rtm_protocol == OVERLAY_PROTOCOL && h->nlmsg_pid != own_port) ev->overlay = true;
-    if (rt->rtm_family != AF_INET) return;
+    if (rt->rtm_family != AF_INET || (own_port && h->nlmsg_pid == own_port)) return;
     if (rt->rtm_table != RT_TABLE_MAIN || rt->rtm_protocol == OVERLAY_PROTOCOL) return;
     if (rt->rtm_protocol == IPROUTE_PROTOCOL || rt->rtm_dst_len == 32) ev->devices = true;
 }
@@ -216,8 +226,7 @@ static void about_hosts_route(const struct watch *w, const struct nlmsghdr *h,
     netlink_attrs(a, h, sizeof *rt) {
         if (mnl_attr_get_type(a) == RTA_DST && !netlink_u32(a, &subnet)) return;
     }
-    if (w->concerns(w->concerns_arg, ntohl(subnet), rt->rtm_dst_len))
-        ev->devices = ev->routes = true;
+    if (w->concerns(w->arg, ntohl(subnet), rt->rtm_dst_len)) ev->devices = ev->routes = true;
 }
 
 /* A forwarding switch went off, or the host became a router (index -1 = all). A new device is
@@ -277,15 +286,13 @@ void watch__rt_message(const struct watch *w, const struct nlmsghdr *h, struct w
     switch (h->nlmsg_type) {
     case RTM_NEWLINK:
     case RTM_DELLINK:
-        about_link(h, ev);
+        about_link(w, h, ev);
         break;
     case RTM_DELADDR: /* its routes have gone with it, and nobody tells; but of a gateway's there are none */
-        if (h->nlmsg_pid != w->route_port) ev->overlay = ev->routes = true;
-        ev->devices = true;
+        if (h->nlmsg_pid != w->route_port) ev->devices = ev->overlay = ev->routes = true;
         break;
     case RTM_NEWADDR: /* task links have no address on this side: gateways and uplinks only */
-        ev->routes = ev->routes || h->nlmsg_pid != w->route_port;
-        ev->devices = true;
+        if (h->nlmsg_pid != w->route_port) ev->devices = ev->routes = true;
         break;
     case RTM_NEWROUTE:
         about_hosts_route(w, h, ev);

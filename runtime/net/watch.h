@@ -20,7 +20,9 @@ struct watch {
     bool others;         /* it changes another program's chains or rules */
     /* Are addresses of ours in this subnet? Asked for each change of a route. NULL = nowhere. */
     bool (*concerns)(const void *arg, uint32_t subnet, uint32_t prefix_len);
-    const void *concerns_arg;
+    /* Should this network have a gateway device? NULL = every change of one needs a repair. */
+    bool (*has_gateway)(const void *arg, uint32_t network);
+    const void *arg;
     bool dual_stack; /* IPv6 needs repairs too */
 };
 

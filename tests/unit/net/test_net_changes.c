@@ -14,6 +14,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "runtime/net/devices.h"
 
 /* --- changes --- */
 
@@ -137,6 +138,45 @@ static void test_network_removed_takes_its_device(void **state) {
     assert_true(fd < 0);
 }
 
+static unsigned device_scans;
+
+/* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
+int __real_devices_ensure(struct devices *d, const struct net__state *want, struct buf *log,
+                          struct err *err);
+int __wrap_devices_ensure(struct devices *d, const struct net__state *want, struct buf *log,
+                          struct err *err);
+int __wrap_devices_ensure(struct devices *d, const struct net__state *want, struct buf *log,
+                          struct err *err) {
+    device_scans++;
+    return __real_devices_ensure(d, want, log, err);
+}
+/* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
+
+/* A second application performs any repair that the first one's notifications have called for. */
+static void apply_twice(void) {
+    for (int i = 0; i < 2; i++) {
+        apply(w.view);
+        net_dispatch(w.net);
+    }
+}
+
+static void test_a_network_comes_and_goes_without_a_scan_of_all_links(void **state) {
+    (void) state;
+    apply_twice();
+    device_scans = 0;
+
+    view_network(w.view, 0x4f520009, IP(10, 80, 64, 0), IP(10, 80, 64, 1), false);
+    apply_twice();
+    assert_int_equal(world_count_links("olg"), 4);
+    assert_int_equal(world_connect(w.host, SOCK_STREAM, IP(10, 80, 64, 1), 1), -ECONNREFUSED);
+    assert_int_equal(world_connect(w.host, SOCK_STREAM, IP(10, 80, 64, 2), 1), -EHOSTUNREACH);
+
+    w.view->networks.n--;
+    apply_twice();
+    assert_int_equal(world_count_links("olg"), 3);
+    assert_int_equal(device_scans, 0);
+}
+
 static void test_a_bad_service_is_left_out_by_itself(void **state) {
     (void) state;
     struct err err = {0};
@@ -244,6 +284,7 @@ int main(void) {
         T(test_a_change_of_one_service_reaches_the_kernel),
         T(test_a_change_of_one_task_reaches_the_kernel),
         T(test_network_removed_takes_its_device),
+        T(test_a_network_comes_and_goes_without_a_scan_of_all_links),
         T(test_a_bad_service_is_left_out_by_itself),
         T(test_second_orlop_in_the_namespace_is_refused),
         T(test_next_agent_takes_over),
