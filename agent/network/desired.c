@@ -25,10 +25,14 @@ static size_t retain_all_store_objects(struct wanted *w, const struct map *m, vo
     return n;
 }
 
-const Orlop__ViewNetwork *desired_net_find_network(const struct astore *s, uint32_t id) {
+static struct astore_object *find_network_object(const struct astore *s, uint32_t id) {
     char key[16];
     snprintf(key, sizeof key, "%" PRIu32, id);
-    const struct astore_object *o = map_get(astore_networks(s), key);
+    return map_get(astore_networks(s), key);
+}
+
+const Orlop__ViewNetwork *desired_net_find_network(const struct astore *s, uint32_t id) {
+    const struct astore_object *o = find_network_object(s, id);
     return o ? o->message : NULL;
 }
 
@@ -178,20 +182,34 @@ static void add_services(struct wanted *w, const struct astore *s, const struct 
     }
 }
 
+/* They all exist, because the removal of a network is not a delta. */
+static void add_rerouted_networks(struct wanted *w, const struct astore *s,
+                                  const struct store_changes *c) {
+    for (size_t i = 0; i < c->n_rerouted; i++)
+        w->networks[w->n_networks++] =
+            retain_store_object(w, find_network_object(s, c->rerouted[i]));
+    if (w->n_networks)
+        w->n_peers = retain_all_store_objects(w, astore_peers(s), (void **) w->peers);
+}
+
 int desired_net_build_incremental(struct wanted *ret, const struct astore *s, const struct ports *p,
                                   const struct store_changes *c) {
     *ret = init_desired_state(s, false);
+    size_t n_peers = c->n_rerouted ? map_len(astore_peers(s)) : 0;
     ret->ports = c->ports;
+    ret->networks = mem_array(c->n_rerouted, sizeof *ret->networks);
+    ret->peers = mem_array(n_peers, sizeof *ret->peers);
     ret->services = mem_array(c->n_services, sizeof *ret->services);
     ret->services_gone = mem_array(c->n_services, sizeof *ret->services_gone);
-    ret->held = mem_array(c->n_services, sizeof *ret->held);
+    ret->held = mem_array(c->n_services + c->n_rerouted + n_peers, sizeof *ret->held);
     ret->addresses = mem_dup(c->addresses, c->n_addresses * sizeof *c->addresses);
     ret->n_addresses = c->n_addresses;
     ret->local = mem_array(c->n_addresses, sizeof *ret->local);
     ret->ids = mem_array(c->n_addresses, sizeof *ret->ids);
     if (!ret->services || !ret->services_gone || !ret->held || !ret->addresses || !ret->local ||
-        !ret->ids)
+        !ret->ids || !ret->networks || !ret->peers)
         return -ENOMEM;
+    add_rerouted_networks(ret, s, c);
     add_services(ret, s, c);
     sort_macvlan_last(ret, s);
     for (size_t i = 0; i < c->tasks.n; i++) {

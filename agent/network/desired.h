@@ -11,8 +11,9 @@
 
 struct wanted {
     uint64_t idx; /* version of the assignment */
-    bool whole;   /* false: a delta, without networks and peers */
-    bool ports;   /* published ports may have changed */
+    bool
+        whole; /* false: a delta. Its networks are those with new IP routes; without any, it has no peers */
+    bool ports; /* published ports may have changed */
     struct pools pools;
     struct net_own own; /* this node's number and address */
     struct node_nat nat;

@@ -160,7 +160,14 @@ static int apply_all(struct net *n, const struct wanted *w, struct err *err) {
 }
 
 static int apply_changes(struct net *n, const struct wanted *w, struct err *err) {
-    const struct net_change change = {.services = w->services,
+    const struct net_view rerouted = {.networks = w->networks,
+                                      .n_networks = w->n_networks,
+                                      .own = w->own,
+                                      .nat = w->nat,
+                                      .peers = w->peers,
+                                      .n_peers = w->n_peers};
+    const struct net_change change = {.rerouted = w->n_networks ? &rerouted : NULL,
+                                      .services = w->services,
                                       .n_services = w->n_routed_services,
                                       .services_gone = w->services_gone,
                                       .n_services_gone = w->n_services_gone,
@@ -257,7 +264,8 @@ static void applied(struct net_thread_job *j) {
  * came. */
 static void take(struct aview *v) {
     struct store_changes *c = astore_changes(v->core->store);
-    bool whole = c->whole || v->failing;
+    /* Routes decide which endpoints of unchanged services are avoided. */
+    bool whole = c->whole || v->failing || (c->n_rerouted && map_len(&v->core->unreachable));
     int r = whole ? desired_net_build_full(&v->wanted, v->core->store, v->ports)
                   : desired_net_build_incremental(&v->wanted, v->core->store, v->ports, c);
     if (r < 0) core_fatal("cannot build the network view", r);

@@ -7,7 +7,7 @@ void store_changes_fini(struct store_changes *c) {
 
 void store_changes_reset(struct store_changes *c) {
     c->whole = c->ports = false;
-    c->n_services = c->n_addresses = 0;
+    c->n_services = c->n_addresses = c->n_rerouted = 0;
     strv_fini(&c->tasks);
 }
 
@@ -26,6 +26,17 @@ void store_changes_service(struct store_changes *c, const Orlop__ViewService *s)
         return;
     }
     c->services[c->n_services++] = s->id;
+}
+
+void store_changes_routes(struct store_changes *c, uint32_t network) {
+    if (c->whole) return;
+    for (size_t i = 0; i < c->n_rerouted; i++)
+        if (c->rerouted[i] == network) return;
+    if (c->n_rerouted == STORE_CHANGES_MAX) {
+        store_changes_whole(c);
+        return;
+    }
+    c->rerouted[c->n_rerouted++] = network;
 }
 
 void store_changes_task(struct store_changes *c, const Orlop__TaskSpec *t) {

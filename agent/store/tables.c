@@ -251,6 +251,28 @@ static int put_service(struct store_tables *t, const char *key, const Orlop__Vie
     return 0;
 }
 
+static uint8_t *pack_without_routes(const Orlop__ViewNetwork *n, size_t *ret_len) {
+    Orlop__ViewNetwork bare = *n;
+    bare.n_routes = 0;
+    return pb_pack(&bare.base, ret_len);
+}
+
+static bool equal_except_routes(const Orlop__ViewNetwork *a, const Orlop__ViewNetwork *b) {
+    size_t a_len = 0, b_len = 0;
+    auto_free uint8_t *x = pack_without_routes(a, &a_len);
+    auto_free uint8_t *y = pack_without_routes(b, &b_len);
+    return x && y && a_len == b_len && memcmp(x, y, a_len) == 0;
+}
+
+static int put_network(struct store_tables *t, const char *key, const Orlop__ViewNetwork *n) {
+    const struct astore_object *old = map_get(&t->networks, key);
+    if (!old || !equal_except_routes(old->message, n))
+        store_changes_whole(&t->changes);
+    else if (!n->macvlan)
+        store_changes_routes(&t->changes, n->id);
+    return put_object(&t->networks, key, &n->base);
+}
+
 static int put_peers(struct store_tables *t, const Orlop__Wanted *w) {
     int r = 0;
     struct host_ip own = {.v4 = w->address};
@@ -279,13 +301,13 @@ static int put_view(struct store_tables *t, const Orlop__Wanted *w) {
     put_pools(t, w->pools);
     astore_proxy_from_pb(&t->info.proxy, w->proxy);
     int r = put_peers(t, w);
-    if (w->n_networks_gone || w->n_networks) store_changes_whole(&t->changes);
+    if (w->n_networks_gone) store_changes_whole(&t->changes);
     for (size_t i = 0; i < w->n_networks_gone; i++)
         drop_object(&t->networks, service_key(w->networks_gone[i], key));
     for (size_t i = 0; i < w->n_services_gone; i++)
         drop_service(t, service_key(w->services_gone[i], key));
     for (size_t i = 0; r == 0 && i < w->n_networks; i++)
-        r = put_object(&t->networks, service_key(w->networks[i]->id, key), &w->networks[i]->base);
+        r = put_network(t, service_key(w->networks[i]->id, key), w->networks[i]);
     for (size_t i = 0; r == 0 && i < w->n_services; i++)
         r = put_service(t, service_key(w->services[i]->id, key), w->services[i]);
     for (size_t i = 0; r == 0 && i < w->n_facts; i++) {

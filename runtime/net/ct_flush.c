@@ -17,6 +17,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/vec.h"
 #include "proto/model/value.h"
+#include "state_int.h"
 
 /* --- UDP flows that bypassed DNAT --- */
 
@@ -160,29 +161,6 @@ static void note_removed_backend(struct ct_flush *f, uint32_t address) {
         f->left[f->n_left++] = address;
 }
 
-void ct_flush_record_remote_changes(struct ct_flush *f, const struct net__state *old,
-                                    const struct net__state *new) {
-    if (!old->own.number) return;
-    bool same = old->n_remotes == new->n_remotes &&
-                (old->n_remotes == 0 ||
-                 memcmp(old->remotes, new->remotes, old->n_remotes * sizeof *old->remotes) == 0);
-    if (!same && !f->remotes && old->n_remotes) {
-        f->remotes = mem_dup(old->remotes, old->n_remotes * sizeof *old->remotes);
-        f->n_remotes = f->remotes ? old->n_remotes : 0;
-    }
-    for (size_t i = 0; i < old->n_forwards; i++) {
-        const struct net__forward *was = &old->forwards[i], *is = net__state_find(new, &was->key);
-        for (uint32_t k = 0; k < was->n_live; k++) {
-            uint32_t address = (uint32_t) (was->slots[k] >> 16);
-            if (!forward_has_backend_at(is, address)) note_removed_backend(f, address);
-        }
-    }
-}
-
-int64_t ct_flush_deadline_ms(const struct ct_flush *f) {
-    return f->remotes || f->n_left ? f->after_mono_ms : -1;
-}
-
 /* Returns the node that has ADDRESS, by longest prefix match, or 0. */
 static uint32_t find_peer_for_address(const struct net__remote *v, size_t n, uint64_t lengths,
                                       uint32_t address) {
@@ -207,6 +185,46 @@ static uint64_t prefix_length_bitmask(const struct net__remote *v, size_t n) {
     uint64_t bits = 0;
     for (size_t i = 0; i < n; i++) bits |= UINT64_C(1) << v[i].prefix_len;
     return bits;
+}
+
+static bool has_remote(const struct net__state *s, const struct net__remote *r) {
+    const struct net__remote *found =
+        s->n_remotes ? bsearch(r, s->remotes, s->n_remotes, sizeof *r, net__by_pair) : NULL;
+    return found && found->peer == r->peer;
+}
+
+/* False if blocks were only added where there was no route, since no flow can lead there yet. */
+static bool reroutes_an_address(const struct net__state *old, const struct net__state *new) {
+    uint64_t lengths = prefix_length_bitmask(old->remotes, old->n_remotes);
+    for (size_t i = 0; i < old->n_remotes; i++)
+        if (!has_remote(new, &old->remotes[i])) return true;
+    for (size_t i = 0; i < new->n_remotes; i++) {
+        const struct net__remote *r = &new->remotes[i];
+        if (!has_remote(old, r) &&
+            find_peer_for_address(old->remotes, old->n_remotes, lengths, r->subnet))
+            return true;
+    }
+    return false;
+}
+
+void ct_flush_record_remote_changes(struct ct_flush *f, const struct net__state *loaded,
+                                    const struct net__state *old, const struct net__state *new) {
+    if (!old->own.number) return;
+    if (!f->remotes && reroutes_an_address(old, new)) {
+        f->remotes = mem_dup(loaded->remotes, loaded->n_remotes * sizeof *loaded->remotes);
+        f->n_remotes = f->remotes ? loaded->n_remotes : 0;
+    }
+    for (size_t i = 0; i < old->n_forwards; i++) {
+        const struct net__forward *was = &old->forwards[i], *is = net__state_find(new, &was->key);
+        for (uint32_t k = 0; k < was->n_live; k++) {
+            uint32_t address = (uint32_t) (was->slots[k] >> 16);
+            if (!forward_has_backend_at(is, address)) note_removed_backend(f, address);
+        }
+    }
+}
+
+int64_t ct_flush_deadline_ms(const struct ct_flush *f) {
+    return f->remotes || f->n_left ? f->after_mono_ms : -1;
 }
 
 struct far {

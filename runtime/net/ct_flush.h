@@ -29,9 +29,9 @@ void ct_flush_removed_networks(struct conntrack *c, const struct net_config *cfg
 must_use int ct_flush_all(struct conntrack *c, const struct net_config *cfg,
                           const struct net__state *s, struct err *err);
 
-/* For remote tasks: record a change; get the next scan time (-1 = none); scan against the loaded state NOW. */
-void ct_flush_record_remote_changes(struct ct_flush *f, const struct net__state *old,
-                                    const struct net__state *new);
+/* For remote tasks: record a change from OLD, which is LOADED or a part of it; get the next scan time (-1 = none); scan against the loaded state NOW. */
+void ct_flush_record_remote_changes(struct ct_flush *f, const struct net__state *loaded,
+                                    const struct net__state *old, const struct net__state *new);
 int64_t ct_flush_deadline_ms(const struct ct_flush *f);
 void ct_flush_stale_remote_flows(struct ct_flush *f, struct conntrack *c,
                                  const struct net__state *now);

@@ -60,6 +60,10 @@ static void attach_if_changed(struct fastpath *f, struct netlink *rt, uint32_t i
         attach_link(f, rt, index, kind);
 }
 
+void fastpath_routes_changed(struct fastpath *f) {
+    if (f->open) invalidate_routes(f);
+}
+
 void fastpath_link(struct fastpath *f, struct netlink *rt, uint32_t index,
                    enum fastpath_link kind) {
     if (!f->open) return;

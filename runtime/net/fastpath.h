@@ -49,4 +49,7 @@ int64_t fastpath_next_sweep_ms(const struct fastpath *f); /* -1 = never */
 void fastpath_delete_expired_flows(struct fastpath *f, uint32_t tick);
 uint32_t fastpath_current_tick(void);
 
+/* Call after IP routes to other nodes have changed. */
+void fastpath_routes_changed(struct fastpath *f);
+
 #endif

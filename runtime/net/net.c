@@ -399,7 +399,7 @@ static int replace(struct net *n, struct net__state *wanted, struct err *err) {
     if (r < 0) return r;
     fastpath_apply(&n->fastpath, &n->devices.rt, n->loaded, wanted);
     ct_flush_removed_networks(&n->conntrack, &n->cfg, n->loaded, wanted);
-    ct_flush_record_remote_changes(&n->forget, n->loaded, wanted);
+    ct_flush_record_remote_changes(&n->forget, n->loaded, n->loaded, wanted);
     net__state_free(n->loaded);
     n->loaded = wanted;
     n->conntrack.ipv6 = wanted->ipv6;
@@ -454,13 +454,22 @@ int net_apply(struct net *n, const struct net_view *want, struct err *err) {
     return r;
 }
 
+/* The repair reports a failure. */
+static void change_routes(struct net *n, const struct net__part *part) {
+    if (overlay_apply_difference(&n->devices.rt, &n->wireguard, part->old, part->new, NULL) < 0)
+        n->dirty.overlay = true;
+    fastpath_routes_changed(&n->fastpath);
+}
+
 int net_apply_change(struct net *n, const struct net_change *c, struct err *err) {
     if (n->whole || !n->applied || n->new_key) return -EAGAIN;
+    if (c->rerouted && n->dirty.overlay) return -EAGAIN;
     if (egress_filter_change(&n->egress, c) < 0) return err_set(err, -ENOMEM, "egress");
     if (multicast_change(&n->multicast, c) < 0) return err_set(err, -ENOMEM, "multicast");
     struct net__part part;
     int r = net__state_part(&n->cfg, n->loaded, c, clock_mono_ms(), &part, err);
     if (r < 0) return r;
+    if (c->rerouted) change_routes(n, &part);
     struct err said = {0};
     buf_reset(&n->text);
     net__rules_delta(&n->text, part.old, part.new);
@@ -469,7 +478,7 @@ int net_apply_change(struct net *n, const struct net_change *c, struct err *err)
     int refused = commit(n, NFT_UPDATE, &said);
     if (refused == 0) ct_flush_udp_without_dnat(&n->conntrack, part.old, part.new);
     fastpath_sync_vip_maps(&n->fastpath, part.old, part.new);
-    ct_flush_record_remote_changes(&n->forget, part.old, part.new);
+    ct_flush_record_remote_changes(&n->forget, n->loaded, part.old, part.new);
     r = net__state_merge(n->loaded, &part);
     net__part_fini(&part);
     if (r < 0) {

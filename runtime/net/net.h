@@ -121,6 +121,8 @@ struct net_change {
     size_t n_local;
     const struct net_egress *egress; /* those of LOCAL that are restricted */
     size_t n_egress;
+    /* The networks in which only the IP routes to other nodes have changed, with `own`, `nat` and all peers; or NULL. */
+    const struct net_view *rerouted;
 };
 
 /* Loads or adopts the tables and sets sysctls on Orlop's devices. -EBUSY if another Orlop uses this network
@@ -133,7 +135,7 @@ void net_set_pools(struct net *n, const struct pools *p);
 
 /* Invalid or excess items are skipped individually: see net_refuses, net_check_service and net_has_task. */
 must_use int net_apply(struct net *n, const struct net_view *want, struct err *err);
-/* Applies a delta; networks and peers must be unchanged. Returns -EAGAIN, with no effect, if net_apply is needed: on
+/* Applies a delta; peers must be unchanged, and so must networks except for their routes. Returns -EAGAIN, with no effect, if net_apply is needed: on
  * first use, for address or port conflicts, and for host-mode ports. */
 must_use int net_apply_change(struct net *n, const struct net_change *c, struct err *err);
 

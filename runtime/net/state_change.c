@@ -7,6 +7,8 @@
 
 #include "compare.h"
 #include "proto/base/mem.h"
+#include "proto/base/vec.h"
+#include "proto/model/value.h"
 #include "state.h"
 #include "state_int.h"
 
@@ -104,6 +106,31 @@ static int cut_local(const struct net__state *loaded, const struct touched *t,
     return 0;
 }
 
+static bool is_in_networks(const struct net_view *view, uint32_t address) {
+    for (size_t i = 0; i < view->n_networks; i++) {
+        const Orlop__ViewNetwork *n = view->networks[i];
+        if (value_subnets_overlap(address, 32, n->subnet, n->prefix_len)) return true;
+    }
+    return false;
+}
+
+/* Accepted networks do not overlap, so an address identifies its network. */
+static int cut_routes(const struct net__state *loaded, const struct net_view *rerouted,
+                      struct net__state *old) {
+    size_t remotes_cap = 0, places_cap = 0;
+    for (size_t i = 0; i < loaded->n_remotes; i++) {
+        if (!is_in_networks(rerouted, loaded->remotes[i].subnet)) continue;
+        if (array_grow(&old->remotes, &remotes_cap, old->n_remotes + 1) < 0) return -ENOMEM;
+        old->remotes[old->n_remotes++] = loaded->remotes[i];
+    }
+    for (size_t i = 0; i < loaded->n_places; i++) {
+        if (!is_in_networks(rerouted, loaded->places[i].subnet)) continue;
+        if (array_grow(&old->places, &places_cap, old->n_places + 1) < 0) return -ENOMEM;
+        old->places[old->n_places++] = loaded->places[i];
+    }
+    return 0;
+}
+
 static int cut(const struct net__state *loaded, const struct net_change *c,
                const struct net__state *new, struct net__state *old) {
     struct touched t;
@@ -111,6 +138,7 @@ static int cut(const struct net__state *loaded, const struct net_change *c,
     if (r == 0) r = cut_forwards(loaded, &t, new, old);
     if (r == 0) r = cut_opens(loaded, &t, old);
     if (r == 0) r = cut_local(loaded, &t, old);
+    if (r == 0 && c->rerouted) r = cut_routes(loaded, c->rerouted, old);
     touched_fini(&t);
     return r;
 }
@@ -199,8 +227,17 @@ static void free_cut_slots(struct net__state *loaded, const struct net__state *o
 
 #define ARRAY(s, what) ((struct array){(s)->what, (s)->n_##what})
 
+#define REPLACE(s, what, with)                                                                     \
+    do {                                                                                           \
+        mem_free((s)->what);                                                                       \
+        (s)->what = (with).v;                                                                      \
+        (s)->n_##what = (with).n;                                                                  \
+    } while (0)
+
 int net__state_merge(struct net__state *loaded, struct net__part *p) {
-    struct array forwards = {0}, selfs = {0}, crosses = {0}, opens = {0};
+    struct array forwards = {0}, selfs = {0}, crosses = {0}, opens = {0}, remotes = {0},
+                 places = {0};
+    bool rerouted = p->old->n_remotes || p->new->n_remotes;
     int r = merge(ARRAY(loaded, forwards), ARRAY(p->old, forwards), ARRAY(p->new, forwards),
                   sizeof *loaded->forwards, net__by_key, &forwards);
     if (r == 0)
@@ -212,25 +249,28 @@ int net__state_merge(struct net__state *loaded, struct net__part *p) {
     if (r == 0)
         r = merge(ARRAY(loaded, opens), ARRAY(p->old, opens), ARRAY(p->new, opens),
                   sizeof *loaded->opens, net__by_open, &opens);
+    if (r == 0 && rerouted)
+        r = merge(ARRAY(loaded, remotes), ARRAY(p->old, remotes), ARRAY(p->new, remotes),
+                  sizeof *loaded->remotes, net__by_pair, &remotes);
+    if (r == 0 && rerouted)
+        r = merge(ARRAY(loaded, places), ARRAY(p->old, places), ARRAY(p->new, places),
+                  sizeof *loaded->places, net__by_pair, &places);
     if (r < 0) {
         mem_free(forwards.v);
         mem_free(selfs.v);
         mem_free(crosses.v);
+        mem_free(opens.v);
+        mem_free(remotes.v);
         return r;
     }
+
     free_cut_slots(loaded, p->old);
-    mem_free(loaded->forwards);
-    mem_free(loaded->selfs);
-    mem_free(loaded->crosses);
-    mem_free(loaded->opens);
-    loaded->forwards = forwards.v;
-    loaded->n_forwards = forwards.n;
-    loaded->selfs = selfs.v;
-    loaded->n_selfs = selfs.n;
-    loaded->crosses = crosses.v;
-    loaded->n_crosses = crosses.n;
-    loaded->opens = opens.v;
-    loaded->n_opens = opens.n;
+    REPLACE(loaded, forwards, forwards);
+    REPLACE(loaded, selfs, selfs);
+    REPLACE(loaded, crosses, crosses);
+    REPLACE(loaded, opens, opens);
+    if (rerouted) REPLACE(loaded, remotes, remotes);
+    if (rerouted) REPLACE(loaded, places, places);
     memcpy(loaded->chains, p->new->chains, sizeof loaded->chains);
     p->new->n_forwards = 0; /* their slots are LOADED's now */
     return 0;

@@ -5,8 +5,9 @@
 
 #include "state.h"
 
-int net__by_key(const void *a, const void *b);  /* of two net__forward */
-int net__by_pair(const void *a, const void *b); /* of two net__self or net__cross */
+int net__by_key(const void *a, const void *b); /* of two net__forward */
+int net__by_pair(const void *a,
+                 const void *b); /* of two net__self, net__cross, net__remote or net__place */
 int net__by_open(const void *a, const void *b);
 
 /* A state of what CHANGE names only, checked against LOADED's networks and without any. */

@@ -541,6 +541,22 @@ int net__state_from_view(const struct net_config *cfg, const struct net_view *vi
     return 0;
 }
 
+/* Problems with routes are reported for the node as a whole, and IPv6 routes are reconciled that way. */
+static int add_changed_routes(struct net__state *s, const struct net_config *cfg,
+                              const struct net__state *loaded, const struct net_view *view,
+                              struct err *err) {
+    if (loaded->unreachable[0] || loaded->dual_stack) return -EAGAIN;
+    for (size_t i = 0; i < view->n_networks; i++) {
+        const struct net__network *n = net__state_network(loaded, view->networks[i]->id);
+        if (!n || n->refused) return -EAGAIN;
+    }
+
+    int r = net__state_add_peers(s, cfg, view, err);
+    s->n_peers = s->n_machines = 0; /* they are unchanged */
+    if (r < 0) return r;
+    return s->unreachable[0] || loaded->n_remotes + s->n_remotes > NET__REMOTES_MAX ? -EAGAIN : 0;
+}
+
 /* Builds a partial state with only the items in CHANGE, using the networks of LOADED. */
 int net__state_from_change(const struct net_config *cfg, const struct net__state *loaded,
                            const struct net_change *change, struct net__state **ret,
@@ -558,6 +574,8 @@ int net__state_from_change(const struct net_config *cfg, const struct net__state
         if (s->forwards[i].here && s->own.number) r = -EAGAIN;
     if (r == 0) sort_forwards(s);
     if (r == 0) r = add_local_task_snat(s, change->local, change->n_local, err);
+    if (r == 0 && change->rerouted && change->rerouted->own.number)
+        r = add_changed_routes(s, cfg, loaded, change->rerouted, err);
     s->networks = NULL;
     s->n_networks = 0;
     if (r < 0) {

@@ -68,6 +68,41 @@ static void test_nothing_leads_to_a_machine_that_is_down(void **state) {
     assert_true(s.count[WEB2] > 0);
 }
 
+/* Applies the routes that the view of machine one now has for network A, as a delta. */
+static void reroute_network_a(void) {
+    struct net_view view = view_of(f.view[0]);
+    view.n_networks = 1;
+    world_enter(f.machine[0]);
+    assert_int_equal(net_apply_change(f.net[0], &(struct net_change){.rerouted = &view}, NULL), 0);
+}
+
+static void test_routes_of_one_network_change_by_themselves(void **state) {
+    (void) state;
+    Orlop__ViewNetwork *a = f.view[0]->networks.v[0];
+    int server;
+    char c;
+    far_apply(0); /* completes any repair that the setup has caused */
+    auto_fd int client = connect_web(f.task[ASK1], far_tasks[WEB3].address, 80, &server);
+
+    a->n_routes--; /* to machine three */
+    reroute_network_a();
+    assert_int_equal(far_ask(f.task[ASK1], SOCK_STREAM, far_tasks[WEB2].address, 80, 1).failures,
+                     0);
+    assert_int_equal(far_ask(f.outside, SOCK_STREAM, MACHINE(0), 8083, 1).count[DB3], 1);
+    assert_int_equal(far_ask(f.task[ASK1], SOCK_STREAM, far_tasks[WEB3].address, 80, 1).failures,
+                     1);
+    assert_int_equal(send(server, "x", 1, MSG_NOSIGNAL), 1);
+    assert_false(world_await(client) && recv(client, &c, 1, 0) == 1);
+
+    a->n_routes++;
+    reroute_network_a();
+    assert_int_equal(far_ask(f.task[ASK1], SOCK_STREAM, far_tasks[WEB3].address, 80, 1).failures,
+                     0);
+    far_apply(0); /* a difference to the loaded state would be refused, and reported */
+    assert_string_equal(f.said, "");
+    close(server);
+}
+
 /* Who had a connection to it hears that it is over, and datagrams find another task. */
 static void test_clients_of_a_lost_machine_do_not_wait(void **state) {
     (void) state;
@@ -214,6 +249,7 @@ static void test_a_machine_with_a_useless_address_cuts_off_no_other(void **state
 int main(void) {
     const struct CMUnitTest tests[] = {
         FAR(test_nothing_leads_to_a_machine_that_is_down),
+        FAR(test_routes_of_one_network_change_by_themselves),
         FAR(test_clients_of_a_lost_machine_do_not_wait),
         FAR(test_datagrams_leave_a_task_that_leaves),
         FAR(test_connections_outlive_the_agents_restart),
