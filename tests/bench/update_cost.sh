@@ -108,12 +108,14 @@ prepare_cluster() {
 # --- measurements ---
 
 version=0
-# The client joins the meter last, so that the shell's own work is not counted.
+# The apps take turns, so that the result does not depend on one placement. The client joins the meter last,
+# so that the shell's own work is not counted.
 update() {
-    write_app app0 $((++version)) 0
+    local i=$((++version % apps))
+    write_app "app$i" $version $((i % 2))
     # shellcheck disable=SC2016 # for the inner shell
-    on 1 sh -c 'echo $$ >"$0" && exec orlop -f apps/app0/compose.yaml up' "$meter/cgroup.procs" \
-        </dev/null >apps/app0/log 2>&1 || fail "cannot update app0: $(cat apps/app0/log)"
+    on 1 sh -c 'echo $$ >"$0" && exec orlop -f "$1" up' "$meter/cgroup.procs" "apps/app$i/compose.yaml" \
+        </dev/null >"apps/app$i/log" 2>&1 || fail "cannot update app$i: $(cat "apps/app$i/log")"
 }
 update_at_intervals() {
     local i
