@@ -30,7 +30,7 @@ struct aview {
     struct core *core;
     struct net_thread *kernel;
     struct ports *ports;
-    void (*applied)(void *ctx, uint64_t idx);
+    aview_applied_cb *applied;
     void *ctx;
     struct agent_dns *dns;
     struct aegress *egress;
@@ -160,7 +160,14 @@ static int apply_all(struct net *n, const struct wanted *w, struct err *err) {
 }
 
 static int apply_changes(struct net *n, const struct wanted *w, struct err *err) {
-    const struct net_change change = {.services = w->services,
+    const struct net_view rerouted = {.networks = w->networks,
+                                      .n_networks = w->n_networks,
+                                      .own = w->own,
+                                      .nat = w->nat,
+                                      .peers = w->peers,
+                                      .n_peers = w->n_peers};
+    const struct net_change change = {.rerouted = w->n_networks ? &rerouted : NULL,
+                                      .services = w->services,
                                       .n_services = w->n_routed_services,
                                       .services_gone = w->services_gone,
                                       .n_services_gone = w->n_services_gone,
@@ -218,14 +225,14 @@ static void succeeded(struct aview *v) {
     if (w.whole) aprobes_set_peers(v->probes, w.own.number, w.peers, w.n_peers);
     if (w.egress.n) aegress_start_polling_counters(v->egress);
     uint64_t idx = w.idx;
-    bool ports = w.ports;
+    bool ports = w.ports, whole = w.whole;
     desired_net_fini(&w);
     if (v->look != LOOK_ASKED) timer_stop(&v->retry);
     v->failing = false;
     v->applied_idx = idx;
     if (ports) ports_update(v->ports);
     core_event(v->core, &(struct rec_event){.kind = REC_EV_VIEW, .idx = idx});
-    v->applied(v->ctx, idx);
+    v->applied(v->ctx, idx, whole);
     if (v->look == LOOK_NEW) v->look = LOOK_OLD;
 }
 
@@ -257,7 +264,8 @@ static void applied(struct net_thread_job *j) {
  * came. */
 static void take(struct aview *v) {
     struct store_changes *c = astore_changes(v->core->store);
-    bool whole = c->whole || v->failing;
+    /* Routes decide which endpoints of unchanged services are avoided. */
+    bool whole = c->whole || v->failing || (c->n_rerouted && map_len(&v->core->unreachable));
     int r = whole ? desired_net_build_full(&v->wanted, v->core->store, v->ports)
                   : desired_net_build_incremental(&v->wanted, v->core->store, v->ports, c);
     if (r < 0) core_fatal("cannot build the network view", r);
@@ -490,7 +498,7 @@ static void describe(void *arg, uint32_t address, struct agent_dns_task *ret) {
 }
 
 int aview_new(struct core *core, struct net_thread *kernel, struct ports *ports,
-              void (*on_applied)(void *ctx, uint64_t idx), void *ctx, struct aview **ret) {
+              aview_applied_cb *on_applied, void *ctx, struct aview **ret) {
     struct aview *v = mem_zalloc(sizeof *v);
     if (!v) return -ENOMEM;
     *v = (struct aview){.core = core,

@@ -231,6 +231,7 @@ static const char *service_key(uint64_t id, char key[static KEY_MAX]) {
 static void drop_service(struct store_tables *t, const char *key) {
     const struct astore_object *o = map_get(&t->services, key);
     if (o) store_changes_service(&t->changes, o->message);
+    t->info.services_dropped += o != NULL;
     drop_object(&t->services, key);
 }
 
@@ -244,8 +245,32 @@ static int put_service(struct store_tables *t, const char *key, const Orlop__Vie
     int r = endpoints_apply_changes(o ? o->message : NULL, s, &a, &whole);
     if (r == 0) r = put_object(&t->services, key, &whole.base);
     arena_fini(&a);
-    if (r == 0) store_changes_service(&t->changes, s);
-    return r;
+    if (r < 0) return r;
+    ((struct astore_object *) map_get(&t->services, key))->serial = ++t->info.services_stored;
+    store_changes_service(&t->changes, s);
+    return 0;
+}
+
+static uint8_t *pack_without_routes(const Orlop__ViewNetwork *n, size_t *ret_len) {
+    Orlop__ViewNetwork bare = *n;
+    bare.n_routes = 0;
+    return pb_pack(&bare.base, ret_len);
+}
+
+static bool equal_except_routes(const Orlop__ViewNetwork *a, const Orlop__ViewNetwork *b) {
+    size_t a_len = 0, b_len = 0;
+    auto_free uint8_t *x = pack_without_routes(a, &a_len);
+    auto_free uint8_t *y = pack_without_routes(b, &b_len);
+    return x && y && a_len == b_len && memcmp(x, y, a_len) == 0;
+}
+
+static int put_network(struct store_tables *t, const char *key, const Orlop__ViewNetwork *n) {
+    const struct astore_object *old = map_get(&t->networks, key);
+    if (!old || !equal_except_routes(old->message, n))
+        store_changes_whole(&t->changes);
+    else if (!n->macvlan)
+        store_changes_routes(&t->changes, n->id);
+    return put_object(&t->networks, key, &n->base);
 }
 
 static int put_peers(struct store_tables *t, const Orlop__Wanted *w) {
@@ -276,13 +301,13 @@ static int put_view(struct store_tables *t, const Orlop__Wanted *w) {
     put_pools(t, w->pools);
     astore_proxy_from_pb(&t->info.proxy, w->proxy);
     int r = put_peers(t, w);
-    if (w->n_networks_gone || w->n_networks) store_changes_whole(&t->changes);
+    if (w->n_networks_gone) store_changes_whole(&t->changes);
     for (size_t i = 0; i < w->n_networks_gone; i++)
         drop_object(&t->networks, service_key(w->networks_gone[i], key));
     for (size_t i = 0; i < w->n_services_gone; i++)
         drop_service(t, service_key(w->services_gone[i], key));
     for (size_t i = 0; r == 0 && i < w->n_networks; i++)
-        r = put_object(&t->networks, service_key(w->networks[i]->id, key), &w->networks[i]->base);
+        r = put_network(t, service_key(w->networks[i]->id, key), w->networks[i]);
     for (size_t i = 0; r == 0 && i < w->n_services; i++)
         r = put_service(t, service_key(w->services[i]->id, key), w->services[i]);
     for (size_t i = 0; r == 0 && i < w->n_facts; i++) {
@@ -306,6 +331,7 @@ static int put_wanted(struct store_tables *t, const Orlop__StoreWanted *sw) {
         for (size_t i = 0; map_next(&t->tasks, &i, NULL, &value);)
             ((struct astore_task *) value)->in_set = false;
         clear_objects(&t->networks);
+        t->info.services_dropped += map_len(&t->services);
         clear_objects(&t->services);
         clear_objects(&t->peers);
         clear_objects(&t->facts);

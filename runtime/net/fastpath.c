@@ -63,6 +63,10 @@ static bool is_registered(const struct fastpath *f, uint32_t index, uint32_t kin
     return bpf_map_lookup_elem(f->links, &index, &known) == 0 && known == kind;
 }
 
+void fastpath_routes_changed(struct fastpath *f) {
+    if (f->open) invalidate_routes(f);
+}
+
 void fastpath_link(struct fastpath *f, struct netlink *rt, uint32_t index,
                    enum fastpath_link kind) {
     if (!f->open) return;

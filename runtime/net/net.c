@@ -43,6 +43,7 @@ enum {
     RETRY_MS = 2000, /* a repair that failed */
     REPORT_MAX = 4096,
     LINKS_MS = 20,   /* as long for links as for all else */
+    FEW_LINKS = 4,   /* notifications that are handled however long it takes */
     REST_MS = 30000, /* idle time after which orlop-nft is stopped */
     HOLD_TRIES = 200,
     HOLD_RETRY_MS = 10,
@@ -61,9 +62,10 @@ struct net {
     struct ct_quota excess;
     struct egress_filter egress;
     struct multicast multicast;
-    struct net__state *loaded; /* what the kernel holds, if nobody touched it */
-    bool whole;                /* the tables are not known to be ours: load all of it */
-    bool not_admitted;         /* no `dup`: told once */
+    struct net__state *loaded;         /* what the kernel holds, if nobody touched it */
+    const struct net__state *applying; /* during net_apply: what replaces it */
+    bool whole;                        /* the tables are not known to be ours: load all of it */
+    bool not_admitted;                 /* no `dup`: told once */
     bool applied;              /* before the first view, what an earlier agent left is right */
     bool new_key;              /* peers that are known already have to be looked at again */
     struct watch_events dirty; /* to repair */
@@ -167,6 +169,13 @@ static bool concerns(const void *arg, uint32_t subnet, uint32_t prefix_len) {
     return meet;
 }
 
+static bool has_gateway(const void *arg, uint32_t network) {
+    const struct net *n = arg;
+    const struct net__network *w =
+        net__state_network(n->applying ? n->applying : n->loaded, network);
+    return w && !w->refused;
+}
+
 int net_open(const struct net_config *cfg, struct net **ret, struct err *err) {
     int r = subnet_check_pools(cfg, err);
     if (r < 0) return r;
@@ -192,7 +201,8 @@ int net_open(const struct net_config *cfg, struct net **ret, struct err *err) {
     wireguard_init(&n->wireguard, n->key_path);
     if (r == 0) take_key(n);
     n->watch.concerns = concerns;
-    n->watch.concerns_arg = n;
+    n->watch.has_gateway = has_gateway;
+    n->watch.arg = n;
     if (r == 0) n->watch.route_port = mnl_socket_get_portid(n->devices.rt.socket);
     n->conntrack.fastpath = &n->fastpath;
     if (r == 0) r = conntrack_open(&n->conntrack, err);
@@ -389,7 +399,7 @@ static int replace(struct net *n, struct net__state *wanted, struct err *err) {
     if (r < 0) return r;
     fastpath_apply(&n->fastpath, &n->devices.rt, n->loaded, wanted);
     ct_flush_removed_networks(&n->conntrack, &n->cfg, n->loaded, wanted);
-    ct_flush_record_remote_changes(&n->forget, n->loaded, wanted);
+    ct_flush_record_remote_changes(&n->forget, n->loaded, n->loaded, wanted);
     net__state_free(n->loaded);
     n->loaded = wanted;
     n->conntrack.ipv6 = wanted->ipv6;
@@ -416,32 +426,50 @@ int net_apply(struct net *n, const struct net_view *want, struct err *err) {
     struct net__state *wanted = NULL;
     int r = plan_ipv6(n, want, err);
     if (r == 0) r = net__state_from_view(&n->cfg, want, &wanted, err);
-    if (r == 0) r = subnet_mark_host_conflicts(&n->devices.rt, &n->cfg, wanted, err);
+    bool devices_intact = !n->whole && !n->dirty.devices;
+    if (r == 0)
+        r = subnet_mark_host_conflicts(&n->devices.rt, &n->cfg, devices_intact ? n->loaded : NULL,
+                                       wanted, err);
     if (r < 0) {
         net__state_free(wanted);
         return r;
     }
     struct buf log;
     buf_init(&log, REPORT_MAX);
-    if (n->whole || n->dirty.devices || !same_networks(n->loaded, wanted))
-        r = ensure_devices(n, wanted, &log, err);
+    n->applying = wanted;
+    bool devices_done = devices_intact && (same_networks(n->loaded, wanted) ||
+                                           devices_change(&n->devices, n->loaded, wanted, &log));
+    if (!devices_done) r = ensure_devices(n, wanted, &log, err);
     if (r == 0) settle_overlay(n, wanted, &log);
     if (r == 0) n->new_key = false;
     buf_fini(&log);
     if (r == 0 && egress_filter_apply(&n->egress, want) < 0) r = err_set(err, -ENOMEM, "egress");
     if (r == 0 && multicast_apply(&n->multicast, want) < 0) r = err_set(err, -ENOMEM, "multicast");
     if (r == 0) r = replace(n, wanted, err);
-    if (r < 0 && n->loaded != wanted) net__state_free(wanted);
+    n->applying = NULL;
+    if (r < 0 && n->loaded != wanted) {
+        n->dirty.devices |= !same_networks(n->loaded, wanted);
+        net__state_free(wanted);
+    }
     return r;
+}
+
+/* The repair reports a failure. */
+static void change_routes(struct net *n, const struct net__part *part) {
+    if (overlay_apply_difference(&n->devices.rt, &n->wireguard, part->old, part->new, NULL) < 0)
+        n->dirty.overlay = true;
+    fastpath_routes_changed(&n->fastpath);
 }
 
 int net_apply_change(struct net *n, const struct net_change *c, struct err *err) {
     if (n->whole || !n->applied || n->new_key) return -EAGAIN;
+    if (c->rerouted && n->dirty.overlay) return -EAGAIN;
     if (egress_filter_change(&n->egress, c) < 0) return err_set(err, -ENOMEM, "egress");
     if (multicast_change(&n->multicast, c) < 0) return err_set(err, -ENOMEM, "multicast");
     struct net__part part;
     int r = net__state_part(&n->cfg, n->loaded, c, clock_mono_ms(), &part, err);
     if (r < 0) return r;
+    if (c->rerouted) change_routes(n, &part);
     struct err said = {0};
     buf_reset(&n->text);
     net__rules_delta(&n->text, part.old, part.new);
@@ -450,7 +478,7 @@ int net_apply_change(struct net *n, const struct net_change *c, struct err *err)
     int refused = commit(n, NFT_UPDATE, &said);
     if (refused == 0) ct_flush_udp_without_dnat(&n->conntrack, part.old, part.new);
     fastpath_sync_vip_maps(&n->fastpath, part.old, part.new);
-    ct_flush_record_remote_changes(&n->forget, part.old, part.new);
+    ct_flush_record_remote_changes(&n->forget, n->loaded, part.old, part.new);
     r = net__state_merge(n->loaded, &part);
     net__part_fini(&part);
     if (r < 0) {
@@ -596,9 +624,11 @@ static void settle_links(struct net *n) {
     if (!noted || now < n->links_after_mono_ms) return;
     n->links_after_mono_ms = now + LINKS_MS;
     if (fastpath_link_scan_is_running(&n->fastpath)) return;
-    for (; noted <= WATCH_LINKS && done < noted && clock_mono_ms() - now <= LINKS_MS; done++)
+    for (; noted <= WATCH_LINKS && done < noted; done++) {
+        if (noted > FEW_LINKS && clock_mono_ms() - now > LINKS_MS) break;
         fastpath_link(&n->fastpath, &n->devices.rt, n->dirty.new_links[done].index,
                       n->dirty.new_links[done].kind);
+    }
     if (done < noted) fastpath_start_link_scan(&n->fastpath);
     n->dirty.n_new_links = 0;
     n->links_after_mono_ms = 0;
@@ -627,10 +657,11 @@ void net_dispatch(struct net *n) {
         nft_stop_helper(n->nft);
         n->rest_mono_ms = 0;
     }
-    if (n->dirty.links && n->cfg.on_links) n->cfg.on_links(n->cfg.arg);
+    if (n->dirty.links && n->cfg.on_links) n->cfg.on_links(n->cfg.arg, &n->dirty.lost);
     if (n->dirty.others && n->cfg.on_others) n->cfg.on_others(n->cfg.arg);
     if (n->dirty.routes && n->cfg.on_routes) n->cfg.on_routes(n->cfg.arg);
     n->dirty.links = n->dirty.others = n->dirty.routes = false;
+    n->dirty.lost = (struct net_lost_links){0};
 }
 
 int net_timeout_ms(const struct net *n, int64_t now_mono_ms) {

@@ -29,6 +29,18 @@ struct net_reached {
     bool more; /* the list was truncated */
 };
 
+enum { NET_IFNAME_MAX = 16, NET_LOST_LINKS_MAX = 64 };
+
+/* Task links that were deleted. */
+struct net_lost_links {
+    struct {
+        uint32_t network;
+        char name[NET_IFNAME_MAX];
+    } v[NET_LOST_LINKS_MAX];
+    size_t n;
+    bool incomplete; /* any other may be gone too; net_link_exists tells */
+};
+
 struct net_config {
     uint32_t task_pool, task_pool_prefix; /* of networks without a subnet; host byte order */
     uint32_t vip_pool, vip_pool_prefix;
@@ -43,8 +55,7 @@ struct net_config {
                             * Copied. */
     /* The on_* callbacks are optional and run in net_dispatch. This one reports a repair or its failure. */
     void (*on_repair)(void *arg, const char *text);
-    /* Task links were removed; net_link_exists tells which. */
-    void (*on_links)(void *arg);
+    void (*on_links)(void *arg, const struct net_lost_links *lost);
     /* Another program changed its nftables rules (see firewall.h). */
     void (*on_others)(void *arg);
     /* The host's addresses, or its IP routes into Orlop's subnets, changed. */
@@ -110,6 +121,8 @@ struct net_change {
     size_t n_local;
     const struct net_egress *egress; /* those of LOCAL that are restricted */
     size_t n_egress;
+    /* The networks in which only the IP routes to other nodes have changed, with `own`, `nat` and all peers; or NULL. */
+    const struct net_view *rerouted;
 };
 
 /* Loads or adopts the tables and sets sysctls on Orlop's devices. -EBUSY if another Orlop uses this network
@@ -122,7 +135,7 @@ void net_set_pools(struct net *n, const struct pools *p);
 
 /* Invalid or excess items are skipped individually: see net_refuses, net_check_service and net_has_task. */
 must_use int net_apply(struct net *n, const struct net_view *want, struct err *err);
-/* Applies a delta; networks and peers must be unchanged. Returns -EAGAIN, with no effect, if net_apply is needed: on
+/* Applies a delta; peers must be unchanged, and so must networks except for their routes. Returns -EAGAIN, with no effect, if net_apply is needed: on
  * first use, for address or port conflicts, and for host-mode ports. */
 must_use int net_apply_change(struct net *n, const struct net_change *c, struct err *err);
 
@@ -165,8 +178,14 @@ struct egress_filter *net_egress_filter(struct net *n);
 must_use int net_commit_egress(struct net *n, struct err *err);
 
 /* Name of the host side of a task's link: "olv" + 12 characters made of sandbox and network. */
-enum { NET_IFNAME_MAX = 16 };
 void net_link_name(const char *sandbox, uint32_t network, char ret[static NET_IFNAME_MAX]);
+
+/* [any] The counters of one link, as the host sees them: bytes, packets, errors and drops. -ENODEV. */
+enum { NET_LINK_COUNTERS = 4 };
+struct net_link_counters {
+    uint64_t received[NET_LINK_COUNTERS], sent[NET_LINK_COUNTERS];
+};
+must_use int net_link_read_counters(const char *name, struct net_link_counters *ret);
 
 /* Does the link still exist? A veth goes with its namespace; its name and address are free only
  * then. */

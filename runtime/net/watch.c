@@ -165,9 +165,30 @@ static void note_link(struct watch_events *ev, uint32_t index, enum fastpath_lin
     if (ev->n_new_links <= WATCH_LINKS) ev->n_new_links++;
 }
 
-static void about_link(const struct nlmsghdr *h, struct watch_events *ev) {
+static void note_lost_link(struct watch_events *ev, const struct netlink_link *l) {
+    struct net_lost_links *lost = &ev->lost;
+    ev->links = true;
+    if (lost->n == NET_LOST_LINKS_MAX) {
+        lost->incomplete = true;
+        return;
+    }
+    lost->v[lost->n].network = l->group;
+    memcpy(lost->v[lost->n++].name, l->name, NET_IFNAME_MAX);
+}
+
+/* True for the notifications that result from creating or removing a network's own gateway. */
+static bool is_gateway_as_wanted(const struct watch *w, const struct nlmsghdr *h,
+                                 const struct netlink_link *l) {
+    if (!w->has_gateway || !ifname_is_gateway(l->name) ||
+        l->group != (NET__GROUP_BASE | ifname_gateway_number(l->name)))
+        return false;
+    bool works = h->nlmsg_type == RTM_NEWLINK && l->up;
+    return works == w->has_gateway(w->arg, l->group);
+}
+
+static void about_link(const struct watch *w, const struct nlmsghdr *h, struct watch_events *ev) {
     struct netlink_link l;
-    if (netlink_parse_link(h, &l) < 0) return;
+    if (netlink_parse_link(h, &l) < 0 || is_gateway_as_wanted(w, h, &l)) return;
     bool ours = (l.group & 0xffff0000) == NET__GROUP_BASE;
     if ((str_eq(l.name, OVERLAY_DEVICE) || str_eq(l.name, WIREGUARD_DEVICE)) &&
         (h->nlmsg_type == RTM_DELLINK || !l.up))
@@ -177,7 +198,7 @@ static void about_link(const struct nlmsghdr *h, struct watch_events *ev) {
         ev->devices = true;
     if (!str_starts(l.name, "ol") && h->nlmsg_type == RTM_NEWLINK) ev->host_links = true;
     if (!ours || !ifname_is_task_link(l.name)) return;
-    if (h->nlmsg_type == RTM_DELLINK) ev->links = true;
+    if (h->nlmsg_type == RTM_DELLINK) note_lost_link(ev, &l);
     if (h->nlmsg_type == RTM_DELLINK || fastpath_classify_link(&l))
         note_link(ev, l.index, h->nlmsg_type == RTM_DELLINK ? 0 : fastpath_classify_link(&l));
 }
@@ -186,7 +207,7 @@ static void about_route(const struct nlmsghdr *h, uint32_t own_port, struct watc
     if (mnl_nlmsg_get_payload_len(h) < sizeof(struct rtmsg)) return;
     const struct rtmsg *rt = mnl_nlmsg_get_payload(h);
     if (rt->rtm_protocol == OVERLAY_PROTOCOL && h->nlmsg_pid != own_port) ev->overlay = true;
-    if (rt->rtm_family != AF_INET) return;
+    if (rt->rtm_family != AF_INET || (own_port && h->nlmsg_pid == own_port)) return;
     if (rt->rtm_table != RT_TABLE_MAIN || rt->rtm_protocol == OVERLAY_PROTOCOL) return;
     if (rt->rtm_protocol == IPROUTE_PROTOCOL || rt->rtm_dst_len == 32) ev->devices = true;
 }
@@ -205,8 +226,7 @@ static void about_hosts_route(const struct watch *w, const struct nlmsghdr *h,
     netlink_attrs(a, h, sizeof *rt) {
         if (mnl_attr_get_type(a) == RTA_DST && !netlink_u32(a, &subnet)) return;
     }
-    if (w->concerns(w->concerns_arg, ntohl(subnet), rt->rtm_dst_len))
-        ev->devices = ev->routes = true;
+    if (w->concerns(w->arg, ntohl(subnet), rt->rtm_dst_len)) ev->devices = ev->routes = true;
 }
 
 /* A forwarding switch went off, or the host became a router (index -1 = all). A new device is
@@ -266,15 +286,13 @@ void watch__rt_message(const struct watch *w, const struct nlmsghdr *h, struct w
     switch (h->nlmsg_type) {
     case RTM_NEWLINK:
     case RTM_DELLINK:
-        about_link(h, ev);
+        about_link(w, h, ev);
         break;
     case RTM_DELADDR: /* its routes have gone with it, and nobody tells; but of a gateway's there are none */
-        if (h->nlmsg_pid != w->route_port) ev->overlay = ev->routes = true;
-        ev->devices = true;
+        if (h->nlmsg_pid != w->route_port) ev->devices = ev->overlay = ev->routes = true;
         break;
     case RTM_NEWADDR: /* task links have no address on this side: gateways and uplinks only */
-        ev->routes = ev->routes || h->nlmsg_pid != w->route_port;
-        ev->devices = true;
+        if (h->nlmsg_pid != w->route_port) ev->devices = ev->routes = true;
         break;
     case RTM_NEWROUTE:
         about_hosts_route(w, h, ev);
@@ -326,7 +344,7 @@ static void drain_rt(struct watch *w, char *buf, struct watch_events *ev) {
         if (n == 0) return;
         if (n == -EINTR) continue;
         if (n < 0) {
-            ev->devices = ev->overlay = true;
+            ev->devices = ev->overlay = ev->links = ev->lost.incomplete = true;
             ev->n_new_links = WATCH_LINKS + 1;
             if (n != -ENOBUFS) return;
             continue;

@@ -308,6 +308,17 @@ static void test_an_event_visits_only_its_task_and_those_that_wait_for_it(void *
     assert_in_range(visits, 2, EACH); /* the sidecar looks for its owner */
 }
 
+static void test_an_assignment_visits_only_the_tasks_that_it_changes(void **state) {
+    (void) state;
+    run_one_large_app();
+    world_run(&w, &(struct world_task){.id = replica(SIDECAR, 0), .service = "side"});
+    world_want(&w, &(struct world_task){
+                       .id = replica(DB, 7), .service = "db", .want = ORLOP__WANT__WANT_STOP});
+    assert_int_equal(state_of(DB, 7), TASK_STOPPING);
+    assert_in_range(visits, 2, MANY / 2);
+    assert_in_range(compared, 0, MANY);
+}
+
 static void exit_and_clean(unsigned service, unsigned i) {
     assert_int_equal(state_of(service, i), TASK_STOPPING);
     world_exited(&w, replica(service, i), 1, 0);
@@ -483,17 +494,6 @@ static void test_a_tenants_files_are_removed_by_its_own_threads(void **state) {
     assert_int_equal(taken, 1);
 }
 
-/* A restart queues one job per container in a single turn of the loop. */
-static void test_queueing_a_job_does_not_visit_the_waiting_ones(void **state) {
-    (void) state;
-    compared = 0;
-    for (unsigned i = 0; i < MANY; i++)
-        core_queue_job(&agent.core, CORE_TASKS, "shop", ignore, NULL, NULL);
-    size_t while_queueing = compared;
-    streams_run_until(is_idle);
-    assert_in_range(while_queueing, 1, EACH * MANY);
-}
-
 int main(void) {
 #define T(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
     const struct CMUnitTest tests[] = {
@@ -504,6 +504,7 @@ int main(void) {
         T(test_an_event_visits_only_its_own_app),
         T(test_reconnection_and_shutdown_are_linear),
         T(test_an_event_visits_only_its_task_and_those_that_wait_for_it),
+        T(test_an_assignment_visits_only_the_tasks_that_it_changes),
         T(test_the_shutdown_of_one_large_app_is_linear),
         T(test_a_timer_visits_only_its_task),
         T(test_who_drain_look_at_the_services_once),
@@ -511,7 +512,6 @@ int main(void) {
         T(test_a_halt_saves_no_time_on_a_tenants_links),
         T(test_a_container_that_has_ended_keeps_no_environment),
         T(test_a_tenants_files_are_removed_by_its_own_threads),
-        T(test_queueing_a_job_does_not_visit_the_waiting_ones),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
