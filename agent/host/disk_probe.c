@@ -4,12 +4,14 @@
 #include <fcntl.h>
 #include <pthread.h>
 #include <stdatomic.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
+#include "proto/base/mem.h"
 
-enum { PROBE_INTERVAL_MS = 10000 };
+enum { PROBE_INTERVAL_MS = 10000, PROC_STAT_MAX = 1 << 20 };
 
 /* Static, because nothing can wait for the thread while the disk is stalled. */
 static struct {
@@ -18,11 +20,18 @@ static struct {
     atomic_bool is_writing;
 } probe;
 
-/* A write that fails has not stalled, and a full disk is reported separately. */
+static bool is_any_process_waiting_for_io(void) {
+    auto_free char *text = NULL;
+    return fd_read_file(AT_FDCWD, "/proc/stat", PROC_STAT_MAX, &text, NULL) < 0 ||
+           !strstr(text, "\nprocs_blocked 0\n");
+}
+
+/* The open blocks on a frozen file system. On a stalled device, whatever uses it waits for I/O, so an idle node need not
+ * write. A write that fails has not stalled, and a full disk is reported separately. */
 static void *write_one_byte(void *ctx) {
     (void) ctx;
     int fd = open(probe.path, O_WRONLY | O_CREAT | O_DSYNC | O_CLOEXEC, 0600);
-    if (fd >= 0) (void) !pwrite(fd, "", 1, 0);
+    if (fd >= 0 && is_any_process_waiting_for_io()) (void) !pwrite(fd, "", 1, 0);
     fd_close(&fd);
     atomic_store(&probe.is_writing, false);
     return NULL;
