@@ -494,6 +494,17 @@ static void test_a_tenants_files_are_removed_by_its_own_threads(void **state) {
     assert_int_equal(taken, 1);
 }
 
+/* A restart queues one job per container in a single turn of the loop. */
+static void test_queueing_a_job_does_not_visit_the_waiting_ones(void **state) {
+    (void) state;
+    compared = 0;
+    for (unsigned i = 0; i < MANY; i++)
+        core_queue_job(&agent.core, CORE_TASKS, "shop", ignore, NULL, NULL);
+    size_t while_queueing = compared;
+    streams_run_until(is_idle);
+    assert_in_range(while_queueing, 1, EACH * MANY);
+}
+
 int main(void) {
 #define T(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
     const struct CMUnitTest tests[] = {
@@ -512,6 +523,7 @@ int main(void) {
         T(test_a_halt_saves_no_time_on_a_tenants_links),
         T(test_a_container_that_has_ended_keeps_no_environment),
         T(test_a_tenants_files_are_removed_by_its_own_threads),
+        T(test_queueing_a_job_does_not_visit_the_waiting_ones),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
