@@ -1,5 +1,4 @@
-#!/bin/bash
-# tests/bench/growth_node.sh [reconnect [FEW MANY] | shutdown [CONTAINERS] | idle [NODES]]: the costs of one node. By default all three.
+# Part of tests/bench/growth: the costs of one node.
 #
 # - reconnect: the agent's CPU time for a new session, with 1,000 containers of one app and with 200. Medians of five.
 # - shutdown: the time that the systemd unit's stop command takes with 1,500 containers. It needs a quiet machine.
@@ -7,8 +6,8 @@
 #   sends as many probes as in any larger cluster. `paths` compares how soon the two detect failures.
 #
 # `node_costs` takes the measurements. Needs root and the image `busybox`.
-# shellcheck source=tests/bench/lib.sh
-. "$(dirname "$0")/lib.sh"
+# shellcheck shell=bash
+# shellcheck disable=SC2154 # variables of lib.sh
 
 # measure BUILD MEASUREMENT SIZE...: sets the array `costs` to the numbers that node_costs prints
 measure() {
@@ -21,6 +20,7 @@ measure() {
     read -ra costs <<<"${output//$'\n'/ }"
 }
 
+# bench_reconnect [FEW MANY]
 bench_reconnect() {
     local few=${1:-200} many=${2:-1000}
     measure "$build" reconnect "$few" "$many"
@@ -28,6 +28,7 @@ bench_reconnect() {
     result growth.reconnect "$(ratio "${costs[1]}" "${costs[0]}")" x "<=" 6
 }
 
+# bench_shutdown [CONTAINERS]
 bench_shutdown() {
     local count=${1:-1500} timeout
     timeout=$(sed -n 's/^ExecStop=.* --timeout \([0-9]*\).*/\1/p' "$bench_dir/../../deploy/systemd/orlop-drain.service")
@@ -36,6 +37,7 @@ bench_shutdown() {
     result growth.shutdown "${costs[0]}" s "<=" "${timeout:?the unit has no timeout}"
 }
 
+# bench_idle [NODES]
 bench_idle() {
     local nodes=${1:-5} older
     older_version=0.5.0 build_older
@@ -45,7 +47,3 @@ bench_idle() {
     echo "   an idle worker of $nodes nodes sends and receives ${costs[0]} B/s, of which ${costs[1]} are probes; 0.5.0: ${older[0]} and ${older[1]}"
     result growth.idle-traffic "$(ratio "${costs[0]}" "${older[0]}")" x "<=" 0.5
 }
-
-[[ ${1-} = ?(reconnect|shutdown|idle) ]] || { echo "usage: $0 [reconnect [FEW MANY] | shutdown [CONTAINERS] | idle [NODES]]" >&2; exit 2; }
-prepare orlop orlop-keeper orlop-import
-for name in ${1:-reconnect shutdown idle}; do "bench_$name" "${@:2}"; done
