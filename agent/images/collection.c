@@ -165,12 +165,14 @@ static uint64_t trim_build_cache(const struct paths *p,
     return freed;
 }
 
-/* Logs cannot be had again, so they go only when nothing else has helped. */
+/* Logs cannot be had again, so they go only when nothing else has helped: for the reserve, or for a deployment. */
 static bool must_drop_logs(const struct run *x) {
     const struct disk_space disk = read_disk(x->owner);
-    const uint64_t reserve =
-        x->collection->needs_space ? DISK_IMAGE_RESERVE_BYTES : DISK_RESERVE_BYTES;
-    return disk.bytes && disk.free_bytes < reserve;
+    if (!disk.bytes) return false;
+
+    const bool is_tight =
+        disk_level(&disk) != DISK_OK || disk.free_bytes < DISK_IMAGE_RESERVE_BYTES;
+    return disk.free_bytes < DISK_RESERVE_BYTES || (x->collection->needs_space && is_tight);
 }
 
 static int run_steps(struct run *x) {
