@@ -268,13 +268,12 @@ static Orlop__CanaryInfo *describe_canary(struct describe *d, const struct servi
 
 static void list_canaries(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__CanaryListRequest *q = (const void *) req;
-    Orlop__CanaryInfo *list[ROUTES_MAX];
     Orlop__CanaryList m = ORLOP__CANARY_LIST__INIT;
     struct canary_cursor at = {0};
     struct describe d;
-    bool ok = true;
     describe_init(&d, s);
-    m.canaries = list;
+    Orlop__CanaryInfo **list = m.canaries = arena_alloc(&d.arena, ROUTES_MAX * sizeof(void *));
+    bool ok = list != NULL;
     for (const struct service *svc;
          ok && m.n_canaries < ROUTES_MAX && (svc = next_canary(&s->state, &at));)
         if (names_app(q->app, svc->app->name))

@@ -53,7 +53,7 @@ static int add_if_superseded(void *ctx, const struct image_holder *h) {
     return map_set(&x->found, h->digest, m);
 }
 
-static int list_superseded(struct arena *a, const struct sched *s, const struct map *required,
+static int list_superseded(struct arena *a, struct sched *s, const struct map *required,
                            Orlop__ImagePruneRequest *q) {
     struct superseded_search x = {.arena = a, .now_ms = sched_now_ms(s), .required = required};
     int r = image_holders_visit(&s->state, HOLDER_OLD_REVISION | FORMER_HOLDER_REVISION,
@@ -68,7 +68,7 @@ static int list_superseded(struct arena *a, const struct sched *s, const struct 
     return r;
 }
 
-int prune_lists_add(struct arena *a, const struct sched *s, Orlop__ImagePruneRequest *q) {
+int prune_lists_add(struct arena *a, struct sched *s, Orlop__ImagePruneRequest *q) {
     struct map keep = {0};
     int r = 0;
 

@@ -7,7 +7,7 @@
 
 /* Adds all held images to Q->keep. For a garbage collection, sets Q->superseded. The lists are in A, and borrow from the
  * state. -ENOMEM. */
-must_use int prune_lists_add(struct arena *a, const struct sched *s, Orlop__ImagePruneRequest *q);
+must_use int prune_lists_add(struct arena *a, struct sched *s, Orlop__ImagePruneRequest *q);
 
 /* Appends the values of the map DIGESTS to *LIST. -ENOMEM. */
 must_use int prune_lists_append_digests(struct arena *a, const struct map *digests, char ***list,

@@ -42,20 +42,20 @@ static const Orlop__StoredSource *find_source(const struct sched *s, struct bus_
 static void source_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const char *app = ((const Orlop__SourceListRequest *) (const void *) req)->app;
     Orlop__SourceList list = ORLOP__SOURCE_LIST__INIT;
-    Orlop__SourceInfo *infos[SOURCES_MAX];
+    auto_free Orlop__SourceInfo **infos = mem_array(map_len(&s->state.sources) + 1, sizeof(void *));
     const Orlop__StoredSource *m;
     auto_free struct {
         Orlop__SourceInfo info;
         Orlop__SourceRun last;
     } *rows = mem_array(map_len(&s->state.sources) + 1, sizeof *rows);
     list.sources = infos;
-    for (size_t i = 0, n = 0; rows && (m = rows_next(&s->state.sources, &i)); n++) {
+    for (size_t i = 0, n = 0; rows && infos && (m = rows_next(&s->state.sources, &i)); n++) {
         if (*app && !str_eq(app, m->settings->app)) continue;
         poller_describe(s, m, &rows[n].last, &rows[n].info);
         infos[list.n_sources++] = &rows[n].info;
     }
     LIST_TRUNCATE(&list, sources, LIST_FIRST);
-    if (rows)
+    if (rows && infos)
         bus_respond_pb(stream, &list.base);
     else
         bus_fail(stream, -ENOMEM, "out of memory");

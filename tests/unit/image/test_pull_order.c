@@ -19,6 +19,18 @@ static struct {
     char name[16]; /* that who asks is told */
 } asked;
 
+void collection_record_arrival(struct agent_images *a, int result, bool is_of_tenant) {
+    (void) a, (void) result, (void) is_of_tenant;
+}
+void collection_await_space(struct agent_images *a, struct space_waiter *w, void (*done)(void *ctx),
+                            void *ctx) {
+    (void) a, (void) w, (void) done, (void) ctx;
+    fail_msg("no pull here lacks space");
+}
+void collection_stop_waiting(struct agent_images *a, struct space_waiter *w) {
+    (void) a, (void) w;
+}
+
 static int note(const struct image_pull_request *q) {
     asked.registry = true;
     asked.unnamed = q->unnamed;
