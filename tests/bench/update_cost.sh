@@ -2,8 +2,8 @@
 #
 # Each app has a route, a volume, a secret, a config, a health check every 30 s, and two or three containers. An update changes the
 # config, which replaces the web container. Its cost is the CPU time of the client, and of all nodes' daemons and their child
-# programs. A minute with 20 updates is compared with an idle minute, so that delayed cleanup counts, and periodic work cancels out.
-# Needs root, HAProxy and `busybox`.
+# programs. A minute with 20 updates is compared with the quieter of two idle minutes, so that delayed cleanup counts, and periodic
+# work cancels out. Needs root, HAProxy and `busybox`.
 # shellcheck shell=bash
 # shellcheck disable=SC2154 # variables of lib.sh
 export ORLOP_BUILD=$build
@@ -128,14 +128,17 @@ update_at_intervals() {
 
 # measure_update NAME: sets cpu_ms.
 measure_update() {
-    local sent_kib idle_ms_per_s
+    local sent_kib
     update
     sleep $settle_s
-    consumption sleep $window_s >idle
+    consumption sleep $window_s >before
     consumption update_at_intervals >busy
-    read -r cpu_ms sent_kib idle_ms_per_s < <(paste idle busy |
-        awk -v n=$updates '{printf "%.0f %.0f %.1f\n", ($5 - $4 * $2 / $1) / n, ($6 - $4 * $3 / $1) / n, $2 / $1}')
+    consumption sleep $window_s >after
+    # A disturbance of the idle minute would make the updates look cheaper.
+    sort -g -k 2 before after | head -n 1 >idle
+    read -r cpu_ms sent_kib < <(paste idle busy |
+        awk -v n=$updates '{printf "%.0f %.0f\n", ($5 - $4 * $2 / $1) / n, ($6 - $4 * $3 / $1) / n}')
     figure "growth.update-$1" "$cpu_ms" ms
     [ ${#machines[@]} = 1 ] || figure "growth.update-$1-sent" "$sent_kib" KiB
-    echo "   idle: $idle_ms_per_s ms/s"
+    echo "   idle before and after: $(awk '{printf "%.1f ", $2 / $1}' before after)ms/s"
 }
