@@ -68,15 +68,16 @@ services:
     image: postgres
     depends_on: {db: {condition: service_healthy}}
     deploy: {resources: {reservations: {memory: 32M}}}
-    entrypoint: [bash, -o, pipefail, -c]
+    entrypoint: [sh, -c]
     command:
       - |
         orders() {
           echo 'create table orders (n int, details text);'
-          for ((n = 1; ; n++)); do
+          n=0
+          until [ -e /tmp/stop ]; do
+            n=$$((n + 1))
             echo "insert into orders values ($$n, repeat(md5(random()::text), 30));"
-            [ ! -e /tmp/stop ] || break
-            read -rt 0.1 <> <(:)
+            sleep 0.1
           done
           echo "written $$n" >&2
         }
