@@ -3,7 +3,7 @@
 # logs, and are built and deployed ORLOP_DEPLOYMENTS times (default 50). No write fails, no command is needed, and `status`
 # names each culprit.
 #
-# An emulated guest needs hours. With --host it runs on this machine, with a loop device and a limit on the containers' cgroup.
+# An emulated guest is slow. With --host it runs on this machine, with a loop device and a limit on the containers' cgroup.
 set -u
 root=$(cd "$(dirname "$0")/../.." && pwd)
 deployments=${ORLOP_DEPLOYMENTS:-50}
@@ -51,6 +51,7 @@ test_cleanup() { umount "$ORLOP_STATE_DIR"; }
 cd "$test_dir" || exit 1
 node_start >/dev/null
 import busybox postgres
+disk_leave "$ORLOP_STATE_DIR" $((1 << 20)) # other data leaves 1 GiB
 
 # --- the apps ---
 
@@ -84,14 +85,22 @@ services:
         orders | psql -qh db -U postgres -v ON_ERROR_STOP=1
 volumes: {data: }
 YAML
-# Many small processes: by size alone, the kernel would pick Postgres.
+# It crashes at its first kill. Its processes are small: by size alone, the kernel would pick Postgres.
 cat >leaky/compose.yaml <<'YAML'
 services:
   worker:
     image: busybox
     restart: always
     stop_grace_period: 0s
-    command: [sh, -c, "while :; do dd if=/dev/zero bs=12M count=1 2>/dev/null | sleep 90 & sleep 1; done"]
+    command:
+      - sh
+      - -c
+      - |
+        rm -f /killed
+        until [ -e /killed ]; do
+          { dd if=/dev/zero bs=12M count=1 2>/dev/null || touch /killed; } | sleep 1d &
+          sleep 1
+        done
 YAML
 cat >chatty/compose.yaml <<'YAML'
 services:
@@ -101,9 +110,8 @@ services:
     stop_grace_period: 0s
     command: [sh, -c, "exec yes $$(seq -s '' 500)"]
     logging: {options: {max-size: 100m, max-file: "100"}}
-    deploy: {replicas: 2}
 YAML
-printf 'FROM busybox\nARG VERSION\nRUN head -c 40m /dev/urandom >/payload && echo $VERSION >/version\n' >site/Dockerfile
+printf 'FROM busybox\nARG VERSION\nRUN head -c 8m /dev/urandom >/payload && echo $VERSION >/version\n' >site/Dockerfile
 cat >site/compose.yaml <<'YAML'
 services:
   web:
