@@ -54,3 +54,16 @@ async def set_mtu(world: World, mtu: str) -> None:
     """The operator moves the nodes to a VPN."""
     world.span(f"mtu-{mtu}", "never")
     await world.machines.shell(f"set_mtu {mtu}")
+
+
+@step(share=0.3, overlap="any", node=ANY_NODE)
+async def free_space(world: World, node: str) -> None:
+    """The node deletes all that it may, as after a build that has run out of disk space."""
+    machine = world.node(node)
+    if machine in world.machines.holders:
+        (world.machines.directory / str(machine) / "run/build.needs-space").touch()
+
+
+@step("network pool", needs="!pool", sets="pool", share=0.15, overlap="any")
+async def enlarge_pool(world: World) -> None:
+    await world.orlop("network pool 10.64.0.0/10")
