@@ -85,7 +85,7 @@ case_shutdown_within_the_units_timeout() {
     timeout=$(sed -n 's/^ExecStop=.* --timeout \([0-9]*\).*/\1/p' "$test_root/deploy/systemd/orlop-drain.service")
     set_cpu_limit max
     expect_code 0 orlop dev --stop --shutdown --timeout "${timeout:?the unit has no timeout}"
-    expect "processes of containers" "" "$(node_processes)"
+    expect_empty "processes of containers" node_processes
 }
 
 run_cases "$@"
