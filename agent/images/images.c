@@ -187,7 +187,7 @@ static int inspect(struct job *j, bool with_config) {
         r = strv_add(&j->info.names, j->name);
     }
     if (r == 0 && j->method == ORLOP__METHOD__IMAGE_RESOLVE)
-        image_use(s, j->info.digest); /* for an app that no revision names yet */
+        image_request(s, j->info.digest); /* for an app that no revision names yet */
     return r;
 }
 

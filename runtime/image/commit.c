@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "runtime/image/query.h"
 
@@ -40,6 +41,9 @@ static void record_arrival(struct image_store *s, const struct image_index *foun
         if (i && str_eq(found->v[i].hex, found->v[i - 1].hex)) continue;
         snprintf(digest, sizeof digest, "sha256:%s", found->v[i].hex);
         image_use(s, digest);
+        /* A copy from another node has no name. */
+        if (found->v[i].name)
+            image__index_set_requested(&s->index, found->v[i].hex, clock_unix_ms());
     }
 }
 

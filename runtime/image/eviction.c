@@ -6,10 +6,12 @@ enum {
     MIN_IDLE_MS = 3600 * 1000, /* a freshly pulled image may not be deployed yet */
 };
 
-/* An image that was pulled, built or resolved recently may be for a deployment that the leader has not seen yet. */
+/* A recent image may be for a deployment that the leader has not seen yet. For one that the leader lists as superseded, only
+ * a client's request since then suggests that: a copy from another node does not. */
 static bool may_be_awaited(const struct garbage_image *image, int64_t now_ms) {
-    const bool last_use_was_for_old_release = image->last_use_ms < image->superseded_ms;
-    return now_ms - image->last_use_ms < MIN_IDLE_MS && !last_use_was_for_old_release;
+    if (!image->superseded_ms) return now_ms - image->last_use_ms < MIN_IDLE_MS;
+    return image->requested_ms >= image->superseded_ms &&
+           now_ms - image->requested_ms < MIN_IDLE_MS;
 }
 
 enum image_garbage image__classify_garbage(const struct garbage_image *image, int64_t now_ms) {

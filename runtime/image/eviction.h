@@ -10,12 +10,14 @@
 #include "runtime/image/image.h"
 
 struct garbage_image {
-    bool used;             /* by a task or a transfer on this node */
-    bool held;             /* by something in the cluster state, such as a revision */
-    bool superseded;       /* only releases before an app's previous one have used it */
-    bool has_own_tag;      /* a person has tagged or imported it */
-    bool has_built_tag;    /* a build has tagged it */
-    int64_t last_use_ms;   /* Unix time */
+    bool used;           /* by a task or a transfer on this node */
+    bool held;           /* by something in the cluster state, such as a revision */
+    bool superseded;     /* only releases before an app's previous one have used it */
+    bool has_own_tag;    /* a person has tagged or imported it */
+    bool has_built_tag;  /* a build has tagged it */
+    int64_t last_use_ms; /* Unix time */
+    int64_t
+        requested_ms; /* likewise: when a client last pulled, imported or resolved it; 0: unknown */
     int64_t superseded_ms; /* likewise; 0: unknown, or it is not superseded */
 };
 

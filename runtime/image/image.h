@@ -282,6 +282,8 @@ uint64_t image_store_bytes_to_free(const struct image_store *s);
 size_t image_store_count_names(const struct image_store *s);
 /* Updates the image's last-used time. */
 void image_use(struct image_store *s, const char *digest);
+/* The same for a client, which may be about to deploy it. */
+void image_request(struct image_store *s, const char *digest);
 
 /* What images take on the disk: blobs and unpacked layers. */
 struct image_usage {

@@ -120,7 +120,9 @@ void image__index_drop(struct image_index *x, const char *hex) {
 int image__index_add(struct image_index *x, const char *hex, uint64_t size, const char *type,
                      const char *name) {
     const struct image_entry *known = image__index_by_hex(x, hex);
-    struct image_entry e = {.size = size, .taken = known ? known->taken : 0};
+    struct image_entry e = {.size = size,
+                            .taken = known ? known->taken : 0,
+                            .requested_ms = known ? known->requested_ms : 0};
     (void) snprintf(e.hex, sizeof e.hex, "%s", hex);
     (void) snprintf(e.type, sizeof e.type, "%s", type);
     for (size_t i = x->n; name && i-- > 0;)
@@ -156,6 +158,11 @@ void image__index_mark(struct image_index *x, const struct image_entry *e) {
         memcpy(x->v[i].platforms, e->platforms, sizeof e->platforms);
         memcpy(x->v[i].index, e->index, sizeof e->index);
     }
+}
+
+void image__index_set_requested(struct image_index *x, const char *hex, int64_t unix_ms) {
+    for (size_t i = 0; i < x->n; i++)
+        if (str_eq(x->v[i].hex, hex)) x->v[i].requested_ms = unix_ms;
 }
 
 const struct image_entry *image__index_by_name(const struct image_index *x, const char *full) {

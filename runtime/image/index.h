@@ -26,6 +26,7 @@ struct image_entry {
     char index[IMAGE_HEX_MAX]; /* the name's index, if all platforms are stored; else "" */
     bool if_known;             /* when adding: keep INDEX only if the store already has it */
     uint64_t taken;            /* image_takes() counter at the image's last use; not saved */
+    int64_t requested_ms;      /* as in struct garbage_image; not saved */
 };
 
 struct image_index {
@@ -47,6 +48,7 @@ void image__index_set_pulled(struct image_index *x, const char *full);
 bool image__index_is_pulled(const struct image_index *x, const char *hex);
 /* Copies `pulled` and `built` (if set), `platforms` and `index` from E to the entry of the same name. */
 void image__index_mark(struct image_index *x, const struct image_entry *e);
+void image__index_set_requested(struct image_index *x, const char *hex, int64_t unix_ms);
 /* Take the name from entry I; the image stays as one without name when it was the last. */
 void image__index_untag(struct image_index *x, size_t i);
 void image__index_drop(struct image_index *x, const char *hex); /* all entries of a manifest */

@@ -81,6 +81,8 @@ static int survey_index(struct survey *w, const struct image_store *s,
         image->has_tag |= is_tag;
         image->facts.has_built_tag |= is_tag && e->built;
         image->facts.has_own_tag |= is_tag && !e->built && !e->pulled;
+        if (e->requested_ms > image->facts.requested_ms)
+            image->facts.requested_ms = e->requested_ms;
         image->facts.used |= e->taken > p->takes;
         /* The leader lists an image only while a revision has it. If something holds it again, the list decides. */
         image->facts.superseded |= e->superseded && !image->facts.held;

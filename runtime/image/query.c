@@ -8,6 +8,7 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "proto/base/clock.h"
 #include "proto/base/fd.h"
 #include "proto/base/image_name.h"
 #include "proto/base/mem.h"
@@ -152,6 +153,13 @@ void image_use(struct image_store *s, const char *digest) {
     struct image_manifest m = {0};
     if (image__store_manifest(s, digest + PREFIX_LEN, &m, NULL) == 0) touch(s, &m);
     image__manifest_fini(&m);
+}
+
+void image_request(struct image_store *s, const char *digest) {
+    image_use(s, digest);
+    pthread_mutex_lock(&s->mutex);
+    image__index_set_requested(&s->index, digest + PREFIX_LEN, clock_unix_ms());
+    pthread_mutex_unlock(&s->mutex);
 }
 
 int image_layers(struct image_store *s, const char *digest, struct strv *ret, struct err *err) {

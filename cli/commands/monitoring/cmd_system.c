@@ -163,8 +163,8 @@ static void print_table(const Orlop__ImageUsageAnswer *m, bool each, uint64_t bu
         const char *type, *remedy;
     } types[] = {{"volumes", "orlop down -v, orlop volume rm"},
                  {"snapshots", "orlop snapshot rm"},
-                 {"containers", "orlop down, orlop rm"},
-                 {"logs", "orlop down, orlop rm"},
+                 {"containers", "orlop down, orlop rm --stop"},
+                 {"logs", "orlop down, orlop rm --stop"},
                  {"cluster", "-"},
                  {"other", "-"}};
     struct table_out t;

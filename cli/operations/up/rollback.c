@@ -25,10 +25,12 @@ static bool on_image(struct rollback_client *x) {
     const Orlop__RevisionImage *m = x->plan->images[x->images_checked - 1];
     if (x->image.ask || m->never_pull ||
         image_name_is_default(m->image, x->request.app, m->service)) {
-        (void) err_say(&x->error, -ENOENT,
-                       "no available node or registry has the earlier image of %s (%.19s), so "
-                       "nothing was changed. Build and deploy that version again",
-                       m->service, m->digest);
+        (void) err_say(
+            &x->error, -ENOENT,
+            "no available node or registry has the earlier image of %s (%.19s), so "
+            "nothing was changed. Build and deploy that version again: the images of old "
+            "releases expire, and give way on a full disk",
+            m->service, m->digest);
         return false;
     }
 

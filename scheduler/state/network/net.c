@@ -381,8 +381,9 @@ static int check_node_allows_pools(const struct node *n, const struct pools *p, 
         if (!is_known &&
             value_subnets_overlap(m->subnet, m->prefix_len, p->networks, p->networks_len))
             return err_say(why, -EADDRINUSE,
-                           "node %s reaches %s, which the larger pool would overlap", n->name,
-                           pools_format_cidr(m->subnet, m->prefix_len, cidr));
+                           "node %s reaches %s, which the larger pool would overlap; it has a "
+                           "route or a name server there",
+                           n->name, pools_format_cidr(m->subnet, m->prefix_len, cidr));
     }
     return 0;
 }

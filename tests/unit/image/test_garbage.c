@@ -38,8 +38,10 @@ static void test_an_image_that_may_be_deployed_soon_stays_for_an_hour(void **sta
     (void) state;
     expect_class(NONE, .last_use_ms = NOW - HOUR + 1);
     expect_class(NONE, .last_use_ms = NOW + HOUR); /* the clock was set back */
-    expect_class(NONE, .superseded = true, .last_use_ms = NOW - 1, .superseded_ms = NOW - 2);
-    expect_class(EXPIRED, .superseded = true, .last_use_ms = NOW - 2, .superseded_ms = NOW - 1);
+    expect_class(NONE, .superseded = true, .requested_ms = NOW - 1, .superseded_ms = NOW - 2);
+    expect_class(EXPIRED, .superseded = true, .requested_ms = NOW - 2, .superseded_ms = NOW - 1);
+    /* It was copied from another node just now. */
+    expect_class(EXPIRED, .superseded = true, .last_use_ms = NOW, .superseded_ms = NOW - 1);
 }
 
 static void test_excess_is_what_is_above_the_watermark(void **state) {
