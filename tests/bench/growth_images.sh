@@ -17,10 +17,7 @@ bytes_sent_to_worker() { ip -s -j link show m2 | jq '.[0].stats64.tx.bytes'; }
 # bench_layer [MIB]: all bytes that reach the worker during the update, with packet headers.
 bench_layer() {
     local before
-    cluster_new 1
-    machine_on 2
-    machine_join 2 node
-    wait_until 120 cluster_is 2 1 || fail "the worker does not come up"
+    cluster_new 2 1
     skopeo copy -q --insecure-policy "oci-archive:$images/busybox.tar" oci:layout:1 || fail "copy busybox"
     echo 'services: {web: {image: large, command: [sleep, 1d], stop_grace_period: 0s, deploy: {mode: global}}}' >compose.yaml
     add_layer base "${1:-500}"

@@ -22,7 +22,9 @@ boot_guest() {
 #!/bin/bash -e
 set -o pipefail
 modprobe -a nf_tables nf_conntrack nf_conntrack_netlink nft_ct veth bridge overlay fuse tun
-ORLOP_IN_GUEST=1 ORLOP_TEST_PATIENCE=5 ORLOP_DEPLOYMENTS=$deployments ORLOP_BUILD=$build $root/tests/vm/small_server.sh 2>&1 |
+# In a scope, because an OOM kill would stop this job's unit. Orlop's own unit has OOMPolicy=continue.
+ORLOP_IN_GUEST=1 ORLOP_TEST_PATIENCE=5 ORLOP_DEPLOYMENTS=$deployments ORLOP_BUILD=$build \\
+    systemd-run --quiet --scope $root/tests/vm/small_server.sh 2>&1 |
     tee /dev/console # so that a guest that hangs shows how far it came
 SH
     chmod +x job/main
@@ -137,9 +139,11 @@ watcher=$!
 
 expect_code 0 orlop -f leaky/compose.yaml up -d
 expect_code 0 orlop -f chatty/compose.yaml up -d
+deploy() { VERSION=$1 orlop -f site/compose.yaml up --build >deploy.log 2>&1 </dev/null; }
 failed=0
 for ((version = 1; version <= deployments; version++)); do
-    VERSION=$version orlop -f site/compose.yaml up --build >deploy.log 2>&1 </dev/null ||
+    # When memory runs out, the kernel first kills the process that unpacks an image. A pipeline would retry.
+    deploy "$version" || { tail -n 1 deploy.log && grep -q 'killed\|signal 9' deploy.log && deploy "$version"; } ||
         { failed=$((failed + 1)) && echo "deployment $version has failed: $(tail -n 3 deploy.log)"; }
     echo "deployment $version at $SECONDS s: $(df -m --output=avail "$ORLOP_STATE_DIR" | tail -n 1) MiB free"
 done
