@@ -127,7 +127,7 @@ static int receive_records(const struct pack_delta *d, uint64_t most_records,
     if (!difference) return transfer_error(d, -ENOMEM);
 
     for (uint64_t n = 0;; n++) {
-        struct patch_head head;
+        struct patch_head head = {0};
         int r = snapdir_check_cancel(d->store, d->err);
         if (r == 0) r = read_bytes(d, &head, sizeof head);
         if (r < 0 || !head.len) return r;

@@ -42,7 +42,7 @@ login "$registry_password"
 refused "$private has no web/nginx:2" $private/web/nginx:2 "$test_dir/login"
 mkdir "$test_dir/small"
 mount -t tmpfs -o size=260m small "$test_dir/small"
-store=$test_dir/small/store refused "its layers need 7 MiB, and the disk .* has room for [0-4]:" $private/web/nginx:1 "$test_dir/login"
+store=$test_dir/small/store refused "its layers need 7 MiB, and the disk .* has room for [0-4];" $private/web/nginx:1 "$test_dir/login"
 umount "$test_dir/small"
 digest=$(skopeo inspect --tls-verify=false --creds "$registry_user:$registry_password" --format '{{.Digest}}' docker://$private/web/nginx:1)
 expect "pull" "image $digest $private/web/nginx:1" "$(pull $private/web/nginx:1 "$test_dir/login")"
