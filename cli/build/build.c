@@ -496,7 +496,7 @@ int build__build_image(struct cli *cli, struct client *c, const struct compose_b
     if (!no_space || !disk_room_make(c, &cli->paths, free_before)) return r;
 
     /* A remote client sends its contexts only once, and their copies were part of the cache. */
-    if (peer) return cli_fail(r, "the node has now freed disk space; build again");
+    if (peer) return cli_fail(EXIT_FAILED, "the node has now freed disk space; build again");
     fprintf(stderr, "%s: the node has now freed disk space; building again\n", what->image);
     no_space = false;
     r = try_build(cli, c, what, quiet, peer, ret_digest, &no_space);

@@ -87,7 +87,7 @@ services:
         orders | psql -qh db -U postgres -v ON_ERROR_STOP=1
 volumes: {data: }
 YAML
-# It crashes at its first kill. Its processes are small: by size alone, the kernel would pick Postgres.
+# It leaks in bursts, and crashes at its first kill. Its processes are small: by size alone, the kernel would pick Postgres.
 cat >leaky/compose.yaml <<'YAML'
 services:
   worker:
@@ -99,9 +99,10 @@ services:
       - -c
       - |
         rm -f /killed
+        sleep 240
         until [ -e /killed ]; do
           { dd if=/dev/zero bs=12M count=1 2>/dev/null || touch /killed; } | sleep 1d &
-          sleep 1
+          sleep 0.1
         done
 YAML
 cat >chatty/compose.yaml <<'YAML'
