@@ -93,10 +93,7 @@ static int setup(void **state) {
 static int teardown(void **state) {
     (void) state;
     map_fini(&reports.nodes);
-    map_fini(&sc.most_tasks);
-    samples_fini(&sc.figures);
-    manifest_text_fini(&sc.manifest);
-    state_fini(&sc.s);
+    scenario__fini(&sc);
     buf_fini(&trace);
     return 0;
 }

@@ -63,10 +63,7 @@ static int teardown(void **state) {
     audit_log_clear(&follower.audit);
     events_free(leader.events);
     events_free(follower.events);
-    map_fini(&sc.most_tasks);
-    samples_fini(&sc.figures);
-    manifest_text_fini(&sc.manifest);
-    state_fini(&sc.s);
+    scenario__fini(&sc);
     buf_fini(&trace);
     buf_fini(&found);
     return 0;
