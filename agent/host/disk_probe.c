@@ -26,12 +26,13 @@ static bool is_any_process_waiting_for_io(void) {
            !strstr(text, "\nprocs_blocked 0\n");
 }
 
-/* The open blocks on a frozen file system. On a stalled device, whatever uses it waits for I/O, so an idle node need not
+/* Even an empty write blocks on a frozen file system. On a stalled device, whatever uses it waits for I/O, so an idle node need not
  * write. A write that fails has not stalled, and a full disk is reported separately. */
 static void *write_one_byte(void *ctx) {
     (void) ctx;
     int fd = open(probe.path, O_WRONLY | O_CREAT | O_DSYNC | O_CLOEXEC, 0600);
-    if (fd >= 0 && is_any_process_waiting_for_io()) (void) !pwrite(fd, "", 1, 0);
+    const size_t bytes = is_any_process_waiting_for_io() ? 1 : 0;
+    if (fd >= 0) (void) !pwrite(fd, "", bytes, 0);
     fd_close(&fd);
     atomic_store(&probe.is_writing, false);
     return NULL;

@@ -145,7 +145,7 @@ case_restore_waits_for_the_lease() {
 
     machine_cut 2
     await_down 2
-    eventually '^m3 .* up ' o node ls # it may have lost the leader with m2
+    eventually '^m3 +up' o node ls # it may have lost the leader with m2
     expect_code 0 o node activate m3
     expect_code 0 o restore --from nightly
     for pid in $pids; do [ ! -e "/proc/$pid" ] || fail "process $pid still runs on the old node"; done
