@@ -104,6 +104,12 @@ void node_programs_warn_backups(struct client *c) {
     warn_of_missing_programs(c, nodes.v, nodes.n, PROGRAMS_FOR_BACKUPS, "");
 }
 
+void node_programs_warn_sops(struct client *c) {
+    auto_strv struct strv schedulers = {0};
+    list_connected_nodes(c, true, &schedulers);
+    warn_of_missing_programs(c, schedulers.v, schedulers.n, PROGRAMS_FOR_SOPS, "");
+}
+
 void node_programs_warn_routes(struct client *c, const Orlop__Routing *routing) {
     auto_strv struct strv schedulers = {0};
     warn_of_missing_programs(c, routing->nodes, routing->n_nodes, PROGRAMS_FOR_ROUTES, "");

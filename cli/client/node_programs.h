@@ -11,6 +11,8 @@
 void node_programs_warn_missing(struct client *c, const char *node, const char *feature);
 /* Every node needs restic. */
 void node_programs_warn_backups(struct client *c);
+/* Each scheduler needs sops, because any of them can become the leader. */
+void node_programs_warn_sops(struct client *c);
 /* The proxies need HAProxy. With the DNS challenge, the schedulers need a lego that has the provider. */
 void node_programs_warn_routes(struct client *c, const Orlop__Routing *routing);
 

@@ -198,6 +198,9 @@ struct program_advice host_program_install_advice(const struct host_program *p, 
                         p->packages[m],
                         needs_epel ? " (on RHEL, AlmaLinux and Rocky Linux, enable EPEL first)"
                                    : "");
+    } else if (str_eq(p->name, "sops")) {
+        (void) snprintf(a.remedy, sizeof a.remedy,
+                        "put the program from https://getsops.io into /usr/local/bin");
     }
     if (*p->minimum) (void) snprintf(wanted, sizeof wanted, "version %s or later", p->minimum);
     (void) snprintf(a.problem, sizeof a.problem, "%s %s: %s need %s", p->name, state, p->feature,

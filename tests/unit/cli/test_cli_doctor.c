@@ -53,6 +53,7 @@ static const struct file {
     {"/sbin/mke2fs", ""},
     {"/usr/bin/qemu-system-x86_64", ""},
     {"/usr/bin/lego", ""},
+    {"/usr/local/bin/sops", ""},
     {"/usr/sbin/criu", ""},
     {"/usr/sbin/apparmor_parser", ""},
     {"/sys/kernel/security/apparmor", ""},
@@ -251,10 +252,13 @@ static void test_each_missing_program_is_named(void **state) {
         assert_true(host_program_find(&search, p, path));
         assert_int_equal(unlink(path), 0);
         auto_free char *version = mem_printf("version %s or later", p->minimum);
-        auto_free char *expected =
-            mem_printf("%s packages: %s is not installed: %s need %s [apt-get install %s]\n",
-                       p == host_programs ? "lacks" : "note", p->name, p->feature,
-                       *p->minimum ? version : "it", p->packages[MANAGER_APT]);
+        auto_free char *remedy =
+            *p->packages[MANAGER_APT]
+                ? mem_printf("apt-get install %s", p->packages[MANAGER_APT])
+                : mem_strdup("put the program from https://getsops.io into /usr/local/bin");
+        auto_free char *expected = mem_printf("%s packages: %s is not installed: %s need %s [%s]\n",
+                                              p == host_programs ? "lacks" : "note", p->name,
+                                              p->feature, *p->minimum ? version : "it", remedy);
         look(&m, expected);
         assert_int_equal(fd_replace_file(AT_FDCWD, path, "", 0, 0700), 0);
     }
