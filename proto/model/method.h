@@ -23,6 +23,7 @@
 #include "team.pb-c.h"
 #include "traffic.pb-c.h"
 #include "usage.pb-c.h"
+#include "variables.pb-c.h"
 
 /* Permissions. Root and the scheduler's own user, on api.sock, have all but NEED_PEER. */
 enum roles_need {

@@ -93,6 +93,8 @@ enum {
     RULES_SHARED_BACKUPS = 10, /* backups include volumes that several apps use */
     RULES_DIFFERENCES = 10,    /* nodes read CaptureRequest.as_patches, and verify staged copies */
     RULES_LARGER_LIMITS = 10,  /* more snapshots, routes, sources, secrets, tokens and networks */
+    RULES_VARIABLES = 10,      /* VariableChangeRequest */
+    RULES_SOPS_SETTINGS = 10,  /* SourceSettings.sops_values and SourceKeyChangeRequest */
 
     RULES_NEWEST = 10,
 };

@@ -76,6 +76,10 @@ int source_check_app_name(const char *name, struct err *why) {
                    APP_MAX);
 }
 
+bool source_reads_sops_literally(const Orlop__SourceSettings *m) {
+    return !str_eq(m->sops_values, SOURCE_SOPS_COMPOSE);
+}
+
 int source_settings_check(const Orlop__SourceSettings *m,
                           const Orlop__SourceCredentials *credentials, struct err *why) {
     if (!m || !credentials) return err_say(why, -EINVAL, "the request lacks the source's settings");
@@ -98,5 +102,8 @@ int source_settings_check(const Orlop__SourceSettings *m,
         return err_say(why, -EINVAL, "a source is polled at least every 24 hours");
     if (m->max_bytes && (m->max_bytes < 1 << 20 || m->max_bytes > UINT64_C(64) << 30))
         return err_say(why, -EINVAL, "the size limit is between 1 MiB and 64 GiB");
+    if (*m->sops_values && !str_eq(m->sops_values, SOURCE_SOPS_COMPOSE) &&
+        !str_eq(m->sops_values, SOURCE_SOPS_LITERAL))
+        return err_say(why, -EINVAL, "--sops-values must be compose or literal");
     return check_credentials(m->url, credentials, why);
 }

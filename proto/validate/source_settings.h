@@ -12,6 +12,9 @@
 /* Parts of the error of a rejected commit. */
 #define SOURCE_NEEDS_LOGIN "`orlop login "
 #define SOURCE_NEEDS_APPROVAL "only an administrator"
+/* The values of SourceSettings.sops_values. */
+#define SOURCE_SOPS_COMPOSE "compose"
+#define SOURCE_SOPS_LITERAL "literal"
 
 enum {
     SOURCE_EVERY_DEFAULT_S = 60,
@@ -30,6 +33,8 @@ must_use int source_settings_check(const Orlop__SourceSettings *m,
                                    const Orlop__SourceCredentials *credentials, struct err *why);
 must_use int source_check_app_name(const char *name, struct err *why);
 bool source_url_is_http(const char *url);
+/* Also true for a source that release 0.5 has stored. */
+bool source_reads_sops_literally(const Orlop__SourceSettings *m);
 /* 40 or 64 hexadecimal digits. */
 bool source_is_commit_id(const char *text);
 

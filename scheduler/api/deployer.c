@@ -17,6 +17,7 @@
 #include "scheduler/state/release/release.h"
 #include "socket.h"
 #include "traffic.pb-c.h"
+#include "variables.pb-c.h"
 
 struct deployer {
     const struct state *state;
@@ -228,6 +229,9 @@ static const struct deployer_method {
     {ORLOP__METHOD__ROUTE_LIST, restrict_app_field},
     {ORLOP__TRAFFIC_METHOD__CANARY_LIST, restrict_app_field},
     {ORLOP__TRAFFIC_METHOD__CANARY_DECIDE, restrict_app_field},
+    /* Not VARIABLE_CHANGE: a value could add access to the next deployment of an administrator. */
+    {ORLOP__VARIABLE_METHOD__VARIABLE_LIST, restrict_app_field},
+    {ORLOP__VARIABLE_METHOD__VARIABLE_VALUES, restrict_app_field},
     {ORLOP__METHOD__WHY, restrict_why_request},
     {ORLOP__METHOD__IMAGE_IMPORT, restrict_import_request},
     {ORLOP__METHOD__IMAGE_INSPECT, restrict_image_ref_request},

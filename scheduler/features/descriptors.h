@@ -24,6 +24,7 @@ extern const struct feature standby_feature;
 extern const struct feature tenants_feature;
 extern const struct feature traffic_feature;
 extern const struct feature usage_feature;
+extern const struct feature variables_feature;
 extern const struct feature verify_feature;
 extern const struct feature webhooks_feature;
 

@@ -415,7 +415,8 @@ struct state {
     struct map sandboxes, sandbox_templates;  /* by ID: features/sandboxes */
     struct map usage_accounts, usage_cursors; /* features/usage */
     struct map silences;                      /* features/silences */
-    struct map sources;                       /* features/sources, as is the next */
+    struct map variables;                     /* by app: features/variables */
+    struct map sources, source_age_keys;      /* features/sources, as is the next */
     uint8_t source_seed[32];                  /* all zeros: there is none */
     struct derived derived;
     state_observer observer;

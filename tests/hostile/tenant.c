@@ -29,6 +29,7 @@
 #include "team.pb-c.h"
 #include "traffic.pb-c.h"
 #include "usage.pb-c.h"
+#include "variables.pb-c.h"
 
 enum { DEPTH = 4, PATIENCE_MS = 5000 };
 
@@ -321,12 +322,16 @@ static const struct row {
     ROW_OF(SANDBOX_METHOD, SANDBOX_OPEN, sandbox_open_request),
     ROW_OF(USAGE_METHOD, TENANT_USAGE, tenant_usage_request),
     ROW_OF(USAGE_METHOD, NODE_USAGE_REPORT, usage_cursor),
+    ROW_OF(VARIABLE_METHOD, VARIABLE_CHANGE, variable_change_request),
+    ROW_OF(VARIABLE_METHOD, VARIABLE_LIST, variable_request),
+    ROW_OF(VARIABLE_METHOD, VARIABLE_VALUES, variable_request),
     ROW_OF(SOURCE_METHOD, SOURCE_ADD, source_add_request),
     ROW_OF(SOURCE_METHOD, SOURCE_CHANGE, source_change_request),
     ROW_OF(SOURCE_METHOD, SOURCE_LIST, source_list_request),
     ROW_OF(SOURCE_METHOD, SOURCE_LOGS, source_list_request),
     ROW_OF(SOURCE_METHOD, SOURCE_SYNC, source_sync_request),
     ROW_OF(SOURCE_METHOD, SOURCE_KEY, source_key_request),
+    ROW_OF(SOURCE_METHOD, SOURCE_KEY_CHANGE, source_key_change_request),
     ROW_OF(SOURCE_METHOD, SOURCE_HOOK, source_hook_request),
     ROW_OF(TEAM_METHOD, USER_LIST, empty),
     ROW_OF(TEAM_METHOD, USER_REVOKE, user_revoke_request),
@@ -404,6 +409,7 @@ int main(int argc, char **argv) {
            try_all(&orlop__data_method__descriptor, argc, argv) ||
            try_all(&orlop__sandbox_method__descriptor, argc, argv) ||
            try_all(&orlop__usage_method__descriptor, argc, argv) ||
+           try_all(&orlop__variable_method__descriptor, argc, argv) ||
            try_all(&orlop__pack_method__descriptor, argc, argv) ||
            try_all(&orlop__backup_method__descriptor, argc, argv);
 }

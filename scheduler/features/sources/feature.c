@@ -15,7 +15,16 @@
 #include "scheduler/problems/limits.h"
 #include "scheduler/problems/problems.h"
 #include "scheduler/state/rows.h"
+#include "state/age_keys.h"
 #include "state/sources.h"
+
+/* Repeating `source add` must not change the values of a running app, so only a new source gets the new default. */
+static char *default_sops_values(const struct state *s, const char *app) {
+    static char compose[] = SOURCE_SOPS_COMPOSE, as_in_release_0_5[] = "";
+    const Orlop__StoredSource *old = sources_find(s, app);
+    if (old) return old->settings->sops_values;
+    return s->rules >= RULES_SOPS_SETTINGS ? compose : as_in_release_0_5;
+}
 
 static void source_add(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     static Orlop__SourceCredentials none = ORLOP__SOURCE_CREDENTIALS__INIT;
@@ -26,6 +35,8 @@ static void source_add(struct sched *s, struct bus_stream *stream, const Protobu
         return;
     }
     if (!r.credentials) r.credentials = &none;
+    if (r.settings && !*r.settings->sops_values)
+        r.settings->sops_values = default_sops_values(&s->state, r.settings->app);
     pb_forget_unknown(&r.base);
     r.seed = (ProtobufCBinaryData){sizeof seed, seed};
     api__write(s, stream, ORLOP__ENTRY__WHAT_SOURCE_ADD, &r.base, r.request);
@@ -95,19 +106,21 @@ struct key_call {
 
 static void send_age_key_and_hook_secret(const struct state *s, const char *app,
                                          struct bus_stream *stream) {
-    char private_key[AGE_TEXT_MAX], public_key[AGE_TEXT_MAX], secret[SOURCE_SECRET_TEXT_MAX] = "";
+    struct source_age_keys keys;
+    char secret[SOURCE_SECRET_TEXT_MAX] = "";
     const Orlop__StoredSource *source = sources_find(s, app);
     Orlop__SourceKey m = ORLOP__SOURCE_KEY__INIT;
-    m.age_recipient = public_key;
+    m.age_recipient = keys.recipient;
+    m.previous_age_recipient = keys.previous_recipient;
     m.webhook_secret = secret;
     if (!sources_have_seed(s))
         bus_fail(stream, -EAGAIN, "the key cannot be written to the Raft log now; retry");
-    else if (source_age_keys(s, app, private_key, public_key) &&
+    else if (source_age_keys(s, app, &keys) &&
              (!source || source_webhook_secret(s, source, secret)))
         bus_respond_pb(stream, &m.base);
     else
         bus_fail(stream, -ENOMEM, "out of memory");
-    explicit_bzero(private_key, sizeof private_key);
+    explicit_bzero(&keys, sizeof keys);
 }
 
 static void on_key_client_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
@@ -159,6 +172,22 @@ static void handle_source_key(struct sched *s, struct bus_stream *stream,
         send_age_key_and_hook_secret(&s->state, app, stream);
     else
         create_seed_and_send_keys(s, app, stream);
+}
+
+/* A random salt, unlike a counter, cannot bring back a retired key after the restore of an older backup. */
+static void change_age_key(struct sched *s, struct bus_stream *stream,
+                           const ProtobufCMessage *req) {
+    Orlop__SourceKeyChangeRequest r = *(const Orlop__SourceKeyChangeRequest *) (const void *) req;
+    uint8_t salt[AGE_KEY_SALT_LEN];
+    struct err why = {0};
+    pb_forget_unknown(&r.base);
+    r.salt = (ProtobufCBinaryData){sizeof salt, salt};
+    if (source_check_app_name(r.app, &why) < 0)
+        bus_fail(stream, why.code, "%s", why.text);
+    else if (os_random(salt, sizeof salt) < 0)
+        bus_fail(stream, -EIO, "cannot generate a key");
+    else
+        api__write(s, stream, ORLOP__ENTRY__WHAT_SOURCE_KEY_CHANGE, &r.base, r.request);
 }
 
 /* The body is only hashed. An unknown app gets the response of a wrong secret, so that unauthenticated clients cannot discover app names. */
@@ -228,6 +257,7 @@ static const struct method_binding methods[] = {
     {ORLOP__SOURCE_METHOD__SOURCE_LOGS, .handler = source_logs},
     {ORLOP__SOURCE_METHOD__SOURCE_SYNC, .handler = source_sync},
     {ORLOP__SOURCE_METHOD__SOURCE_KEY, .handler = handle_source_key},
+    {ORLOP__SOURCE_METHOD__SOURCE_KEY_CHANGE, .handler = change_age_key},
     {ORLOP__SOURCE_METHOD__SOURCE_HOOK, .handler = handle_source_webhook},
     {0},
 };

@@ -19,6 +19,7 @@
 #include "proto/validate/source_settings.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/deployer.h"
+#include "scheduler/features/variables/state/variables.h"
 #include "scheduler/methods.h"
 #include "state/sources.h"
 
@@ -98,7 +99,7 @@ static int spawn_worker(struct source_job *j, const Orlop__SourceJob *m, struct 
 
 static int start_worker(struct source_job *j, const struct source_job_options *o, struct err *err) {
     char directory[PATHS_FULL_MAX], mount_point[PATHS_FULL_MAX];
-    char private_key[AGE_TEXT_MAX] = "", public_key[AGE_TEXT_MAX];
+    struct source_age_keys keys;
     Orlop__SourceJob m = ORLOP__SOURCE_JOB__INIT;
     const char *app = o->source->settings->app;
     paths_run(&j->sched->paths, "sources", directory);
@@ -111,17 +112,18 @@ static int start_worker(struct source_job *j, const struct source_job_options *o
     m.credentials = &git;
     m.directory = mount_point;
     if (o->full_ref) {
-        if (!socket || !source_age_keys(&j->sched->state, app, private_key, public_key))
+        if (!socket || !source_age_keys(&j->sched->state, app, &keys))
             return err_say(err, -ENOMEM, "out of memory");
         m.full_ref = (char *) (uintptr_t) o->full_ref;
         m.only_commit = (char *) (uintptr_t) o->approved;
         m.sha256 = strlen(o->head) == 64;
         m.socket = socket;
-        m.age_key = private_key;
+        m.age_key = keys.identities;
+        m.variables = (void *) (uintptr_t) variables_find(&j->sched->state, app);
         r = listen_for_worker(j, o, directory, err);
     }
     if (r == 0) r = spawn_worker(j, &m, err);
-    explicit_bzero(private_key, sizeof private_key);
+    explicit_bzero(&keys, sizeof keys);
     return r;
 }
 

@@ -7,6 +7,8 @@
 #include <openssl/hmac.h>
 #include <stdio.h>
 
+#include "state/age_keys.h"
+
 enum { MAC_LEN = 32 };
 
 static bool mac(const void *key, size_t key_len, const void *data, size_t len,
@@ -24,15 +26,28 @@ static void format_hex(const uint8_t data[static MAC_LEN],
     for (size_t i = 0; i < MAC_LEN; i++) snprintf(ret + 2 * i, 3, "%02x", data[i]);
 }
 
-bool source_age_keys(const struct state *s, const char *app, char private_key[static AGE_TEXT_MAX],
-                     char public_key[static AGE_TEXT_MAX]) {
-    char label[128];
+/* Appends the private key to TO's identities. */
+static bool derive_age_key(const struct state *s, const char *app, ProtobufCBinaryData salt,
+                           struct source_age_keys *to, char ret_recipient[static AGE_TEXT_MAX]) {
+    char label[128 + 2 * AGE_KEY_SALT_LEN], private_key[AGE_TEXT_MAX];
     uint8_t key[MAC_LEN];
-    snprintf(label, sizeof label, "age %.100s", app);
+    snprintf(label, sizeof label, "age %.100s%s", app, salt.len ? " " : "");
+    for (size_t i = 0; i < salt.len; i++) snprintf(label + strlen(label), 3, "%02x", salt.data[i]);
     const bool ok =
-        derive_key_from_seed(s, label, key) && age_format_key_pair(key, private_key, public_key);
+        derive_key_from_seed(s, label, key) && age_format_key_pair(key, private_key, ret_recipient);
+    if (ok) stpcpy(stpcpy(to->identities + strlen(to->identities), private_key), "\n");
     explicit_bzero(key, sizeof key);
+    explicit_bzero(private_key, sizeof private_key);
     return ok;
+}
+
+bool source_age_keys(const struct state *s, const char *app, struct source_age_keys *ret) {
+    static const Orlop__StoredAgeKey first = ORLOP__STORED_AGE_KEY__INIT;
+    const Orlop__StoredAgeKey *replaced = age_keys_find(s, app), *m = replaced ? replaced : &first;
+    *ret = (struct source_age_keys){0};
+    if (!derive_age_key(s, app, m->salt, ret, ret->recipient)) return false;
+    return !m->has_previous ||
+           derive_age_key(s, app, m->previous_salt, ret, ret->previous_recipient);
 }
 
 bool source_webhook_secret(const struct state *s, const Orlop__StoredSource *m,

@@ -9,9 +9,12 @@
 
 enum { SOURCE_SECRET_TEXT_MAX = 65 };
 
-must_use bool source_age_keys(const struct state *s, const char *app,
-                              char private_key[static AGE_TEXT_MAX],
-                              char public_key[static AGE_TEXT_MAX]);
+struct source_age_keys {
+    char identities[2 * AGE_TEXT_MAX]; /* the private keys, one on each line */
+    char recipient[AGE_TEXT_MAX];
+    char previous_recipient[AGE_TEXT_MAX]; /* "": no replaced key is in use */
+};
+must_use bool source_age_keys(const struct state *s, const char *app, struct source_age_keys *ret);
 /* A source that was removed and added again has a new one. */
 must_use bool source_webhook_secret(const struct state *s, const Orlop__StoredSource *m,
                                     char ret[static SOURCE_SECRET_TEXT_MAX]);

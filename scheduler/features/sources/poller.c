@@ -11,10 +11,12 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/revision.h"
+#include "proto/model/state_version.h"
 #include "proto/platform/os.h"
 #include "proto/validate/source_settings.h"
 #include "scheduler/features/descriptors.h"
 #include "scheduler/features/images/distribute.h"
+#include "scheduler/features/variables/state/variables.h"
 #include "scheduler/state/release/app_history.h"
 #include "scheduler/state/rows.h"
 #include "state/sources.h"
@@ -129,6 +131,12 @@ static const char *state_of(const struct state *s, const struct watch *w,
         *ret_detail = "the app was rolled back after this commit";
     else if (differs_from_commit(s, m))
         *ret_detail = "the app was changed after this commit; see `orlop app history`";
+    else if (m->n_runs && m->runs[0]->variables_idx != variables_version(s, m->settings->app))
+        *ret_detail =
+            "the app's variables have changed; `orlop source sync --redeploy` deploys them";
+    else if (m->n_runs && m->runs[0]->sops_values_differ)
+        *ret_detail =
+            "encrypted values differ from their unencrypted reading; see `orlop source logs`";
     return w && w->checked_ms ? "current" : "checking";
 }
 
@@ -325,6 +333,8 @@ static void on_deployed(void *ctx, Orlop__SourceResult *result) {
     if (!*result->run->commit->id) result->run->commit->id = w->head;
     memmove(w->head, result->run->commit->id, strnlen(result->run->commit->id, ID_MAX - 1) + 1);
     w->head[ID_MAX - 1] = *w->error = '\0';
+    /* An older scheduler would store the field without knowing it. */
+    if (w->sched->state.rules < RULES_SOPS_SETTINGS) result->run->sops_values_differ = false;
     log_info("source.run", "app=%s commit=%s result=%s", w->app, w->head, result->run->result);
     propose_source_progress(w, result, on_run_logged);
 }

@@ -34,6 +34,8 @@ set_source_files_properties(test_snap_leader.c PROPERTIES COMPILE_OPTIONS -Wno-w
 orlop_unit_test(test_fixed_limits SOURCES test_fixed_limits.c LIBS orlop_scheduler_testlib)
 target_link_options(test_fixed_limits PRIVATE -Wl,--wrap=bus_respond_pb,--wrap=volname_user)
 set_source_files_properties(test_fixed_limits.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
+orlop_unit_test(test_variables SOURCES test_variables.c LIBS orlop_scheduler_testlib orlop_scheduler)
+set_source_files_properties(test_variables.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
 orlop_unit_test(test_routing SOURCES test_routing.c LIBS orlop_scheduler_testlib)
 set_source_files_properties(test_routing.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
 orlop_unit_test(test_certificates SOURCES test_certificates.c LIBS orlop_scheduler_testlib orlop_scheduler orlop_identity PkgConfig::libcrypto)

@@ -17,6 +17,7 @@
 #include "snapshot_pack.pb-c.h"
 #include "source.pb-c.h"
 #include "team.pb-c.h"
+#include "variables.pb-c.h"
 
 static const ProtobufCEnumDescriptor *const enums[] = {
     &orlop__method__descriptor,          &orlop__snapshot_method__descriptor,
@@ -26,7 +27,7 @@ static const ProtobufCEnumDescriptor *const enums[] = {
     &orlop__history_method__descriptor,  &orlop__data_method__descriptor,
     &orlop__programs_method__descriptor, &orlop__sandbox_method__descriptor,
     &orlop__usage_method__descriptor,    &orlop__source_method__descriptor,
-    &orlop__team_method__descriptor};
+    &orlop__team_method__descriptor,     &orlop__variable_method__descriptor};
 
 static const char *name_of(const struct method *m) {
     for (size_t i = 0; m->number && i < array_len(enums); i++) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "sources.h"
 
+#include "age_keys.h"
 #include "proto/base/mem.h"
 #include "proto/model/state_version.h"
 #include "proto/validate/source_settings.h"
@@ -50,6 +51,8 @@ static int check_add(const struct state *s, const Orlop__SourceAddRequest *r, st
         return err_say(why, -ENOTSUP, "Git sources need all schedulers to be upgraded");
     if (!r->settings || !r->credentials)
         return err_say(why, -EINVAL, "the request lacks the source's settings");
+    if (*r->settings->sops_values && s->rules < RULES_SOPS_SETTINGS)
+        return err_say(why, -ENOTSUP, "--sops-values needs all schedulers to be upgraded");
     const bool exists = sources_find(s, r->settings->app);
     if (exists && !r->replace)
         return err_say(why, -EEXIST, "app %s already has a source; pass --replace to change it",
@@ -83,7 +86,9 @@ static int add_source(struct state *s, const Orlop__SourceAddRequest *r, struct 
         m.runs = old->runs;
         m.n_runs = old->n_runs;
         m.paused = old->paused;
-        if (!rejected && selects_same_compose_files(old->settings, r->settings))
+        const bool same_values =
+            source_reads_sops_literally(old->settings) == source_reads_sops_literally(r->settings);
+        if (!rejected && same_values && selects_same_compose_files(old->settings, r->settings))
             m.handled = old->handled;
         if (!*credentials.known_hosts && str_eq(old->settings->url, r->settings->url))
             credentials.known_hosts = old->credentials->known_hosts;
@@ -169,6 +174,8 @@ static int apply_entry(struct state *s, const Orlop__Entry *e, struct buf *respo
         return change_source(s, e->source_change, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_SOURCE_PROGRESS)
         return record_progress(s, e->source_progress, why);
+    if (e->what_case == ORLOP__ENTRY__WHAT_SOURCE_KEY_CHANGE)
+        return age_keys_change(s, e->source_key_change, why);
     return ENTRY_NOT_HANDLED;
 }
 
@@ -176,6 +183,7 @@ static int admit_write(const struct state *s, Orlop__Entry__WhatCase what, const
                        struct err *why) {
     const Orlop__SourceAddRequest *add = request;
     if (what == ORLOP__ENTRY__WHAT_SOURCE_CHANGE) return check_change_request(s, request, why);
+    if (what == ORLOP__ENTRY__WHAT_SOURCE_KEY_CHANGE) return age_keys_check_change(s, request, why);
     if (what != ORLOP__ENTRY__WHAT_SOURCE_ADD) return 0;
     const int r = source_settings_check(add->settings, add->credentials, why);
     return r < 0 ? r : check_add(s, add, why);
@@ -216,7 +224,7 @@ static int save(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
     orlop__source_state__init(m);
     m->seed = (ProtobufCBinaryData){sizeof s->source_seed, (uint8_t *) (uintptr_t) s->source_seed};
     m->sources = rows_list(a, &s->sources, &m->n_sources);
-    return m->sources ? 0 : -ENOMEM;
+    return m->sources ? age_keys_save(a, s, m) : -ENOMEM;
 }
 
 static bool is_valid_stored_source(const Orlop__StoredSource *m) {
@@ -232,11 +240,13 @@ static int load(struct state *s, const Orlop__Snapshot *snapshot, struct err *wh
     if (m) set_key_seed_if_unset(s, m->seed);
     for (size_t i = 0; m && !r && i < m->n_sources; i++)
         r = is_valid_stored_source(m->sources[i]) ? put_source(s, m->sources[i], why) : -EINVAL;
+    if (m && !r) r = age_keys_load(s, m, why);
     return state_load_result(r, "a source", why);
 }
 
 static void fini(struct state *s) {
     rows_fini(&s->sources, free_source);
+    rows_fini(&s->source_age_keys, row_free);
     explicit_bzero(s->source_seed, sizeof s->source_seed);
 }
 
