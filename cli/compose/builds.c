@@ -109,6 +109,14 @@ static void refuse_encrypted_file(struct compose_project *c, const struct cf_nod
                  ".env, and use `environment`");
 }
 
+/* A build gets a secret that is not in a file as a string. */
+static const char *stored_secret_text(struct compose_project *c, const struct cf_node *at,
+                                      const struct cf_stored_file *f) {
+    if (strlen(f->data) != f->len || sops_is_encrypted(f->data, f->len))
+        cf_issue(c, at, "value", "the stored file of a build secret must be unencrypted text");
+    return f->data;
+}
+
 /* As in Compose, the target is the ID for `RUN --mount=type=secret`. */
 static void add_secret(struct compose_project *c, struct compose_build *b,
                        const struct cf_node *use) {
@@ -118,7 +126,11 @@ static void add_secret(struct compose_project *c, struct compose_build *b,
     const struct cf_node *file = cf_get(n, "file"), *env = cf_get(n, "environment");
     struct compose_build_secret *s = &b->secrets[b->n_secrets++];
     s->id = target && str_starts(target, below) ? target + sizeof below - 1 : target;
-    if (file) s->file = text_or_expanded_path(c, file);
+    const struct cf_stored_file *stored = file ? cf_stored_find_file(c, file->s) : NULL;
+    if (stored)
+        s->value = stored_secret_text(c, file, stored);
+    else if (file)
+        s->file = text_or_expanded_path(c, file);
     if (s->file) refuse_encrypted_file(c, file, s->file);
     if (env) s->value = cf_env_get(cf_file(c, env->file)->env, env->s);
     if (env && !s->value)

@@ -33,6 +33,8 @@ enum {
     CF_STEPS = 300, /* components of a key path */
 };
 
+#define CF_BOM "\xEF\xBB\xBF"
+
 enum cf_kind {
     CF_NULL = 1,
     CF_BOOL,
@@ -95,6 +97,14 @@ struct cf_file {
     char *text;               /* heap */
     size_t len;
     bool private; /* an env file: messages show none of its lines */
+    bool secret;  /* encrypted or stored: messages show no part of a value either */
+};
+
+struct cf_stored_file {
+    const char *path;      /* as stored */
+    const char *full_path; /* NULL until it is needed */
+    const char *data;      /* with a NUL after it */
+    size_t len;
 };
 
 struct cf_step { /* path component: a key, or NULL and a list index */
@@ -113,6 +123,7 @@ struct compose_project {
 
     const struct compose_options *options; /* only while loading */
     sops_decrypt_fn *decrypt;
+    enum compose_sops_values sops_values;
     bool permissive;
     const struct compose_upload *sent; /* uploaded files, under CF_UPLOAD_DIR */
     size_t n_sent;
@@ -141,7 +152,13 @@ struct compose_project {
     bool uninterpolated;         /* options.no_interpolate: variables stay as they are */
     struct cf_node *environ;     /* the process's environment */
     struct cf_env env;           /* COMPOSE_PROJECT_NAME, the environment, the env files */
-    struct cf_env env_os, env_dot;
+    struct cf_env env_os, env_dot, env_stored, env_defaults;
+    const struct cf_node *env_files; /* the numbers of the files in env_dot */
+    bool env_files_named;            /* by the user, instead of .env */
+    struct cf_stored_file *stored_files;
+    size_t n_stored_files;
+    bool stored_fetched, lacks_variables;
+    bool name_is_guess;         /* `name:` could not be interpolated */
     struct cf_node *inactive;   /* services whose profiles are not active */
     struct cf_node *unselected; /* those that compose_select() has left out; NULL: none */
     struct cf_node *unset;      /* unset variables already warned about */
@@ -301,11 +318,26 @@ void cf_note_variables(struct compose_project *c, const struct cf_node *n);
  * False after an issue. RAW: values verbatim. */
 bool cf_dotenv(struct compose_project *c, uint32_t file, const struct cf_env *env, bool raw,
                struct cf_node *vars);
+/* The same for the LEN bytes of TEXT, the plaintext of FILE. */
+bool cf_dotenv_parse(struct compose_project *c, uint32_t file, const char *text, size_t len,
+                     const struct cf_env *env, bool raw, struct cf_node *vars);
+/* sops_env.c: the same for an encrypted FILE. */
+bool cf_dotenv_load_encrypted(struct compose_project *c, uint32_t file, const struct cf_env *env,
+                              bool raw, struct cf_node *vars);
+
+/* stored.c. Asks for the variables of APP, unless that was done. True: env_stored has got some. */
+bool cf_stored_fetch(struct compose_project *c, const char *app);
+/* The stored file that takes the place of the host path PATH, or NULL. */
+const struct cf_stored_file *cf_stored_find_file(struct compose_project *c, const char *path);
+/* Like cf_file_read. */
+int64_t cf_stored_open_env_file(struct compose_project *c, const struct cf_stored_file *stored,
+                                const struct cf_node *at);
+/* The stored variables if PATH is the project's .env, which then need not exist; otherwise NULL. */
+const struct cf_node *cf_stored_additions_to(struct compose_project *c, const char *path);
 
 /* decrypt.c. Returns the plaintext of the *LEN bytes of DATA, and sets *LEN; NULL after an issue. Frees c->pending. */
 char *cf_decrypt(struct compose_project *c, const char *name, const char *data, size_t *len,
                  bool as_json, const struct cf_node *at);
-bool cf_dotenv_load_encrypted(struct compose_project *c, uint32_t file, struct cf_node *vars);
 void cf_refuse_ciphertext(struct compose_project *c, const struct cf_node *at, const char *name,
                           const char *value, size_t len);
 

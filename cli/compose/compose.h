@@ -13,6 +13,7 @@
 #include "proto/base/str.h"
 #include "proto/codec/arena.h"
 #include "sops.h"
+#include "variables.pb-c.h"
 
 /* The key of the network that takes the place of Docker's default bridge, for an app's services with
  * `network_mode: bridge` or `default`. As in Docker, it is separate from the app's default network. */
@@ -28,6 +29,16 @@ struct compose_upload {
 };
 
 struct compose_frozen;
+
+/* Returns the variables that the cluster stores for APP, or NULL. They must stay valid until compose_load returns. */
+typedef const Orlop__AppVariables *compose_stored_fn(void *ctx, const char *app);
+
+/* How the values of an encrypted env file are read. */
+enum compose_sops_values {
+    COMPOSE_SOPS_DEFAULT, /* as the next, with a warning where the two readings differ */
+    COMPOSE_SOPS_COMPOSE, /* as those of an unencrypted file */
+    COMPOSE_SOPS_LITERAL, /* as `sops exec-env` and release 0.5 do, with the same warning */
+};
 
 struct compose_options {
     struct strv files; /* -f; empty: compose.yaml, compose.yml, docker-compose.y(a)ml here or above,
@@ -45,10 +56,14 @@ struct compose_options {
     /* Used instead of local files, unless NULL. Must outlive the project. */
     const struct compose_upload *sent;
     size_t n_sent;
-    struct compose_frozen *held; /* may be NULL; must outlive the project */
-    unsigned time_ms;            /* CPU time limit for loading and conversion; 0: none */
-    sops_decrypt_fn *decrypt;    /* NULL: sops_decrypt */
-    bool stay_in_directory;      /* look for the Compose file only in the working directory */
+    struct compose_frozen *held;          /* may be NULL; must outlive the project */
+    unsigned time_ms;                     /* CPU time limit for loading and conversion; 0: none */
+    sops_decrypt_fn *decrypt;             /* NULL: sops_decrypt */
+    enum compose_sops_values sops_values; /* the default can be changed with ORLOP_SOPS_VALUES */
+    compose_stored_fn *stored;            /* called at most once; may be NULL */
+    void *stored_ctx;
+    bool hide_host;         /* ignore `environ`, and let ${PWD} be "." */
+    bool stay_in_directory; /* look for the Compose file only in the working directory */
     bool no_interpolate, no_path_resolution, no_env_resolution, no_consistency;
     bool permissive; /* list refused keys as warnings and go on */
     bool variables;  /* only collect the referenced variables */
@@ -85,6 +100,8 @@ void compose_frozen_free(struct compose_frozen *h); /* NULL allowed */
  * contents, and reject new files there. Only the first call has an effect. */
 void compose_freeze_writable_files(const struct compose_options *o);
 size_t compose_issues(const struct compose_project *p, const struct compose_issue **ret);
+/* Whether a variable or a file was missing that the cluster could store, so that the errors may be due to that. */
+bool compose_lacks_variables(const struct compose_project *p);
 /* "file:line:col: path: text", then the source line and a caret, like a compiler: each issue that
  * has not been printed before. */
 void compose_print_issues(struct compose_project *p, FILE *out);
@@ -199,6 +216,10 @@ size_t compose_variables(const struct compose_project *p, const struct compose_v
 must_use int compose_environment(const struct compose_project *p, struct strv *ret);
 /* Reads an env file relative to the working directory, interpolating the project's variables. -EINVAL with issues. */
 must_use int compose_read_env(struct compose_project *p, const char *path, struct strv *ret);
+/* Reads the env FILES without a project, as "NAME=VALUE". Their ${...} can refer only to earlier lines, and a value that
+ * would not arrive as written is an error. *RET_ISSUES is always set, and to be freed. -EINVAL with issues. */
+must_use int compose_import_env(const struct strv *files, struct strv *ret,
+                                struct compose_project **ret_issues);
 /* Tries compose_to_manifest(), and reports its errors as warnings. Returns their number. */
 size_t compose_check_manifest(struct compose_project *p);
 /* Markdown tables of the keys that differ from the specification, and of Orlop's own. */
@@ -206,6 +227,8 @@ void compose_print_keys(FILE *out);
 /* A JSON schema of what this version accepts. */
 must_use int compose_print_schema(FILE *out);
 const char *compose_name(const struct compose_project *p);
+/* After a failed load: whether compose_name() is the app's name nevertheless. */
+bool compose_name_is_known(const struct compose_project *p);
 /* The project directory, also after a failed load. NULL: the load ended before it found a Compose file. */
 const char *compose_directory(const struct compose_project *p);
 /* Comma-separated absolute paths of the Compose files ("-": stdin), in A. NULL if out of memory. */

@@ -212,15 +212,21 @@ static bool entry(struct dotenv *d, bool is_raw) {
     return true;
 }
 
-bool cf_dotenv(struct compose_project *c, uint32_t file, const struct cf_env *env, bool is_raw,
-               struct cf_node *vars) {
-    const struct cf_file *f = cf_file(c, file);
-    c->files[file]->private = true;
-    struct dotenv d = {c, file, 1, cf_env_append(c, env, vars), vars, f->text, f->text + f->len};
-    if (memchr(f->text, '\0', f->len)) return bad(&d, "a NUL byte");
-    if (sops_is_encrypted(f->text, f->len)) return cf_dotenv_load_encrypted(c, file, vars);
-    if (f->len >= 3 && memcmp(f->text, "\xEF\xBB\xBF", 3) == 0) d.p += 3;
+bool cf_dotenv_parse(struct compose_project *c, uint32_t file, const char *text, size_t len,
+                     const struct cf_env *env, bool is_raw, struct cf_node *vars) {
+    struct dotenv d = {c, file, 1, cf_env_append(c, env, vars), vars, text, text + len};
+    if (memchr(text, '\0', len)) return bad(&d, "a NUL byte");
+    if (str_starts(text, CF_BOM)) d.p += strlen(CF_BOM);
     while (statement(&d))
         if (!entry(&d, is_raw)) return false;
     return true;
+}
+
+bool cf_dotenv(struct compose_project *c, uint32_t file, const struct cf_env *env, bool is_raw,
+               struct cf_node *vars) {
+    struct cf_file *f = c->files[file];
+    f->private = true;
+    if (!memchr(f->text, '\0', f->len) && sops_is_encrypted(f->text, f->len))
+        return cf_dotenv_load_encrypted(c, file, env, is_raw, vars);
+    return cf_dotenv_parse(c, file, f->text, f->len, env, is_raw, vars);
 }

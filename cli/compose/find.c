@@ -26,17 +26,45 @@ static bool is_found(struct compose_project *c, const char *full) {
 
 static void take_environ(struct compose_project *c) {
     c->environ = cf_new(c, CF_MAP, NULL);
-    for (char *const *e = c->options->environ; e && *e; e++) {
+    for (char *const *e = c->options->environ; !c->options->hide_host && e && *e; e++) {
         const char *eq = strchr(*e, '=');
         if (!eq || !str_is_utf8(*e, (size_t) (eq - *e)))
             continue; /* no way to name it in a Compose file */
         cf_put(c, c->environ, cf_strndup(c, *e, (size_t) (eq - *e)),
                cf_new_str(c, cf_strdup(c, eq + 1), NULL));
     }
-    if (!cf_get(c->environ, "PWD")) /* a shell sets it, others need not */
+    if (c->options->hide_host) {
+        struct cf_node *defaults = cf_new(c, CF_MAP, NULL);
+        cf_put(c, defaults, "PWD", cf_new_str(c, ".", NULL));
+        c->env_defaults.vars = defaults;
+    } else if (!cf_get(c->environ, "PWD")) { /* a shell sets it, others need not */
         cf_put(c, c->environ, "PWD", cf_new_str(c, c->cwd, NULL));
+    }
     c->env_os = (struct cf_env){.vars = c->environ};
     c->env = c->env_os;
+}
+
+static bool choose_sops_values(struct compose_project *c) {
+    const char *choice = cf_get_str(c->environ, "ORLOP_SOPS_VALUES");
+    if (str_empty(choice)) return true;
+    const bool is_literal = str_eq(choice, "literal");
+    if (!is_literal && !str_eq(choice, "compose")) {
+        cf_issue(c, NULL, "value", "ORLOP_SOPS_VALUES must be compose or literal");
+        return false;
+    }
+    c->sops_values = is_literal ? COMPOSE_SOPS_LITERAL : COMPOSE_SOPS_COMPOSE;
+    return true;
+}
+
+/* Returns the file's number; -1 after an issue, or if an OPTIONAL file does not exist. */
+static int64_t open_env_file(struct compose_project *c, const char *path, bool optional,
+                             const struct cf_node *at) {
+    const char *full = cf_full_path(c, path);
+    struct stat st; /* .env may be the folder of a Python environment */
+    if (optional && !cf_is_frozen(c, full) &&
+        (!is_found(c, full) || (!c->sent && (stat(full, &st) < 0 || S_ISDIR(st.st_mode)))))
+        return -1;
+    return cf_file_read(c, full, path, ".", at);
 }
 
 struct cf_node *cf_read_env_files(struct compose_project *c, const struct cf_node *paths,
@@ -44,12 +72,12 @@ struct cf_node *cf_read_env_files(struct compose_project *c, const struct cf_nod
                                   const struct cf_node *at) {
     struct cf_node *vars = cf_new(c, CF_MAP, NULL);
     for (uint32_t i = 0; i < paths->n; i++) {
-        const char *full = cf_full_path(c, paths->items[i]->s);
-        struct stat st; /* .env may be the folder of a Python environment */
-        if (optional && !cf_is_frozen(c, full) &&
-            (!is_found(c, full) || (!c->sent && (stat(full, &st) < 0 || S_ISDIR(st.st_mode)))))
-            continue;
-        int64_t file = cf_file_read(c, full, paths->items[i]->s, ".", at);
+        const char *path = paths->items[i]->s;
+        const struct cf_stored_file *stored = cf_stored_find_file(c, path);
+        const bool may_be_absent = optional || cf_stored_additions_to(c, path);
+        const int64_t file = stored ? cf_stored_open_env_file(c, stored, at)
+                                    : open_env_file(c, path, may_be_absent, at);
+        if (file < 0 && !may_be_absent) c->lacks_variables = true;
         if (file >= 0)
             (void) cf_dotenv(c, (uint32_t) file, env, false, vars); /* issues are counted */
     }
@@ -97,19 +125,59 @@ static struct cf_node *named_env_files(struct compose_project *c) {
     return paths;
 }
 
+/* Links the scopes in the order of their precedence, and fills that of the env files. */
+static bool parse_dotenv(struct compose_project *c) {
+    const size_t errors = c->n_errors;
+    struct cf_node *vars = cf_new(c, CF_MAP, NULL);
+    struct cf_env *first = c->env_files_named ? &c->env_dot : &c->env_stored;
+    struct cf_env *second = c->env_files_named ? &c->env_stored : &c->env_dot;
+    c->env_dot.vars = vars;
+    c->env_os.next = first;
+    first->next = second;
+    second->next = &c->env_defaults;
+    c->env = c->env_os;
+    for (uint32_t i = 0; i < c->env_files->n; i++) /* issues are counted */
+        (void) cf_dotenv(c, (uint32_t) cf_int(c->env_files->items[i]), &c->env_os, false, vars);
+    return c->n_errors == errors;
+}
+
 static bool read_dotenv(struct compose_project *c) {
     c->env_os.next = NULL;
-    struct cf_node *paths = named_env_files(c);
+    struct cf_node *paths = named_env_files(c), *files = cf_new(c, CF_SEQ, NULL);
     const char *disabled = cf_env_get(&c->env_os, "COMPOSE_DISABLE_ENV_FILE");
     size_t errors = c->n_errors;
     bool named = paths->n, off = false;
     if (disabled && !cf_parse_bool(disabled, &off)) off = str_eq(disabled, "1");
     if (!named && !off) cf_push(c, paths, cf_new_str(c, ".env", NULL));
-    c->env_dot.vars = cf_read_env_files(c, paths, &c->env_os, !named, NULL);
-    c->env_dot.next = NULL;
-    c->env_os.next = &c->env_dot;
-    c->env = c->env_os;
-    return c->n_errors == errors;
+    for (uint32_t i = 0; i < paths->n; i++) {
+        const int64_t file = open_env_file(c, paths->items[i]->s, !named, NULL);
+        if (file >= 0) cf_push(c, files, cf_new_int(c, file, NULL));
+    }
+    c->env_files = files;
+    c->env_files_named = named;
+    if (files->n && !str_empty(c->options->project_name))
+        (void) cf_stored_fetch(c, c->options->project_name);
+    return parse_dotenv(c) && c->n_errors == errors;
+}
+
+static bool is_env_file(const struct compose_project *c, const char *path) {
+    for (uint32_t i = 0; i < c->env_files->n; i++)
+        if (str_eq(cf_file(c, (uint32_t) cf_int(c->env_files->items[i]))->path, path)) return true;
+    return false;
+}
+
+/* An env file may refer to stored variables, but it may also give the name that selects them. So it is parsed twice. */
+static bool parse_dotenv_again(struct compose_project *c) {
+    size_t kept = 0;
+    for (size_t i = 0; i < c->n_issues; i++) {
+        const bool is_of_env_file =
+            c->issues[i].warning && c->issues[i].line > 0 && is_env_file(c, c->issues[i].file);
+        if (!is_of_env_file) c->issues[kept++] = c->issues[i];
+    }
+    c->n_issues = kept;
+    c->unset = NULL;
+    c->lacks_variables = false;
+    return parse_dotenv(c);
 }
 
 /* ---- files ---- */
@@ -224,6 +292,7 @@ bool cf_find_files(struct compose_project *c, struct cf_node **ret_paths) {
     }
     c->cwd = cf_strdup(c, cwd);
     take_environ(c);
+    if (!choose_sops_values(c)) return false;
     for (size_t i = 0; i < c->options->files.n; i++) add_given(c, c->options->files.v[i], paths);
     choose_directory(c, paths);
     if (!read_dotenv(c)) return false;
@@ -285,6 +354,7 @@ static bool take_name(struct compose_project *c, const char *name) {
         return false;
     }
     c->name = name;
+    if (c->env_files && cf_stored_fetch(c, name) && !parse_dotenv_again(c)) return false;
     struct cf_node *vars = cf_new(c, CF_MAP, NULL);
     cf_put(c, vars, "COMPOSE_PROJECT_NAME", cf_new_str(c, name, NULL));
     c->env = (struct cf_env){.vars = vars, .next = &c->env_os};
@@ -304,6 +374,7 @@ static const char *name_in_files(struct compose_project *c, const struct cf_node
             if (!str_empty(s)) name = normal_name(c, s);
         }
     }
+    c->name_is_guess = c->n_errors > errors;
     c->n_issues = issues;
     c->n_errors = errors;
     c->n_dropped = dropped;
@@ -335,4 +406,8 @@ bool cf_find_name(struct compose_project *c, const struct cf_node *files) {
     if (str_empty(name)) name = name_of_directory(c);
     if (strlen(name) > 63) name = cf_strndup(c, name, 63);
     return take_name(c, name);
+}
+
+bool compose_name_is_known(const struct compose_project *c) {
+    return c->name && !c->name_is_guess;
 }

@@ -55,7 +55,16 @@ static size_t name_length(const char *s, size_t n) {
     return i;
 }
 
+static bool is_in_secret_file(const struct interp *x) {
+    return x->at && cf_file(x->c, x->at->file)->secret;
+}
+
 static bool invalid(struct interp *x, const char *s, size_t n) {
+    if (is_in_secret_file(x)) {
+        cf_issue(x->c, x->at, "interpolation-invalid",
+                 "invalid interpolation format; write $$ for a literal $");
+        return false;
+    }
     cf_issue(x->c, x->at, "interpolation-invalid",
              "invalid interpolation format: \"%.*s\"; write $$ for a literal $",
              (int) (n < 60 ? n : 60), s);
@@ -93,15 +102,23 @@ static void note(struct interp *x, const char *name, char op, const char *word, 
 }
 
 /* What is empty for want of it may be refused far from here. */
-static void say_unset(struct interp *x, const char *name) {
+static void say_unset(struct interp *x, const char *name, bool in_braces) {
     struct compose_project *c = x->c;
+    c->lacks_variables = true;
     if (!c->unset) c->unset = cf_new(c, CF_MAP, NULL);
     if (x->note || !x->at || cf_get(c->unset, name)) return;
     cf_put(c, c->unset, name, cf_new(c, CF_NULL, NULL));
-    cf_warn(c, x->at, "unset", "variable %.100s is not set: using an empty string", name);
+    /* Without braces, the name is probably the rest of a password. */
+    if (!in_braces && is_in_secret_file(x))
+        cf_warn(c, x->at, "unset",
+                "the variable after a $ in line %u of %.200s is not set: using an empty string",
+                x->at->line, cf_file(c, x->at->file)->path);
+    else
+        cf_warn(c, x->at, "unset", "variable %.100s is not set: using an empty string", name);
 }
 
 static bool missing(struct interp *x, const char *name, const char *message) {
+    x->c->lacks_variables = true;
     cf_issue(x->c, x->at, "interpolation-required", "required variable %s is missing a value%s%s",
              name, *message ? ": " : "", message);
     return false;
@@ -130,7 +147,7 @@ static bool braced(struct interp *x, const char *s, size_t n, struct cf_text *ou
     } else if (x->note) {
         note(x, name, 0, "", 0);
     } else if (!value) {
-        say_unset(x, name);
+        say_unset(x, name, true);
     }
     value = cf_utf8(x->c, name, value, x->at);
     if (value) cf_text_add(x->c, out, value, strlen(value));
@@ -153,7 +170,7 @@ static bool dollar(struct interp *x, const char *s, size_t n, struct cf_text *ou
         if (len) {
             const char *name = cf_strndup(x->c, s + 1, len), *v = cf_env_get(x->env, name);
             if (x->note) note(x, name, 0, "", 0);
-            if (!v) say_unset(x, name);
+            if (!v) say_unset(x, name, false);
             v = cf_utf8(x->c, name, v, x->at);
             if (v) cf_text_add(x->c, out, v, strlen(v));
             *ret_used = 1 + len;

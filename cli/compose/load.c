@@ -184,6 +184,7 @@ int compose_load(const struct compose_options *o, struct compose_project **ret) 
     c->sent = o->sent;
     if (o->decrypt) c->decrypt = o->decrypt;
     c->n_sent = o->n_sent;
+    c->sops_values = o->sops_values;
     if (o->time_ms)
         c->until_ns = clock__ns(CLOCK_THREAD_CPUTIME_ID) + (int64_t) o->time_ms * 1000000;
     c->permissive = o->permissive;

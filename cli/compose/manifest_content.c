@@ -49,10 +49,16 @@ static void read_file(struct cf_manifest *m, Orlop__Content *o, const struct cf_
     }
 }
 
-static void read_content(struct cf_manifest *m, Orlop__Content *o, const struct cf_node *n) {
+static void read_content(struct cf_manifest *m, Orlop__Content *o, const struct cf_node *n,
+                         bool is_secret) {
     const struct cf_node *file = cf_get(n, "file"), *env = cf_get(n, "environment");
     const struct cf_node *content = cf_get(n, "content");
-    if (file) read_file(m, o, file);
+    const struct cf_stored_file *stored =
+        file && is_secret ? cf_stored_find_file(m->c, file->s) : NULL;
+    if (stored)
+        set_data(m, o, stored->data, stored->len);
+    else if (file)
+        read_file(m, o, file);
     if (content) set_data(m, o, content->s, strlen(content->s));
     const char *value = env ? cf_env_get(cf_file(m->c, env->file)->env, env->s) : NULL;
     if (value)
@@ -111,7 +117,7 @@ static Orlop__Content *make(struct cf_manifest *m, const char *name, const struc
         cf_warn(m->c, own, "ignored",
                 "`name` has no effect without `external`: an app's own secrets and configs are "
                 "identified by content");
-    read_content(m, o, n);
+    read_content(m, o, n, is_secret);
     if (is_secret) decrypt_secret(m, o, n);
     if (o->is_template) look_at_template(m, o, n);
     digest(m, o);

@@ -10,25 +10,49 @@ static void over(struct compose_project *c, struct cf_node *to, const struct cf_
         cf_put(c, to, from->entries[i].key, from->entries[i].value);
 }
 
-/* Read one of them into VARS. */
-static void read_one(struct compose_project *c, const struct cf_node *entry, const char *path,
+static bool check_format(struct compose_project *c, const struct cf_node *entry, const char *kind) {
+    const char *format = cf_get_str(entry, "format");
+    if (!format || str_eq(format, "raw")) return true;
+    cf_issue(c, cf_get(entry, "format"), kind, "unknown format \"%.60s\": only raw is known",
+             format);
+    return false;
+}
+
+static void parse(struct compose_project *c, const struct cf_node *entry, int64_t file,
+                  const struct cf_env *env, struct cf_node *vars) {
+    const bool raw = cf_get_str(entry, "format") != NULL;
+    if (file >= 0) (void) cf_dotenv(c, (uint32_t) file, env, raw, vars); /* issues are counted */
+}
+
+/* Read one of them into VARS. False: it does not exist. */
+static bool read_one(struct compose_project *c, const struct cf_node *entry, const char *path,
                      bool required, const char *kind, const struct cf_env *env,
                      struct cf_node *vars) {
     const char *full = cf_full_path(c, path);
     int r = cf_file_exists(c, full);
     if (r < 0) {
         if (required) cf_issue(c, entry, kind, "%.300s not found: %s", path, err_text(r));
+        return false;
+    }
+    if (check_format(c, entry, kind))
+        parse(c, entry, cf_file_read(c, full, path, ".", entry), env, vars);
+    return true;
+}
+
+static void read_env_file(struct compose_project *c, const struct cf_node *entry, const char *path,
+                          bool required, const struct cf_env *env, struct cf_node *vars) {
+    const struct cf_stored_file *stored = cf_stored_find_file(c, path);
+    if (stored) {
+        if (check_format(c, entry, "env-file"))
+            parse(c, entry, cf_stored_open_env_file(c, stored, entry), env, vars);
         return;
     }
-    const char *format = cf_get_str(entry, "format");
-    if (format && !str_eq(format, "raw")) {
-        cf_issue(c, cf_get(entry, "format"), kind, "unknown format \"%.60s\": only raw is known",
-                 format);
-        return;
-    }
-    int64_t file = cf_file_read(c, full, path, ".", entry);
-    if (file >= 0)
-        (void) cf_dotenv(c, (uint32_t) file, env, format != NULL, vars); /* issues are counted */
+
+    const struct cf_node *additions = cf_stored_additions_to(c, path);
+    const bool must_exist = required && !additions;
+    if (!read_one(c, entry, path, must_exist, "env-file", env, vars) && must_exist)
+        c->lacks_variables = true;
+    over(c, vars, additions);
 }
 
 static void resolve_environment(struct compose_project *c, struct cf_node *service) {
@@ -41,7 +65,7 @@ static void resolve_environment(struct compose_project *c, struct cf_node *servi
         const char *path = cf_get_str(f, "path");
         const struct cf_env *env = cf_env_append(c, cf_file(c, f->file)->env, own);
         bool required = cf_get_bool(f, "required");
-        if (path) read_one(c, f, path, required, "env-file", env, vars);
+        if (path) read_env_file(c, f, path, required, env, vars);
         if (!path && required) cf_issue(c, f, "env-file", "the path of this env file is empty");
     }
     over(c, vars, own);

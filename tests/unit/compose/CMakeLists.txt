@@ -18,6 +18,8 @@ orlop_unit_test(test_keys SOURCES test_keys.c LIBS orlop_compose)
 target_compile_definitions(test_keys PRIVATE KEYS_DIR="${CMAKE_CURRENT_SOURCE_DIR}/keys")
 
 orlop_unit_test(test_compose_routes SOURCES test_routes.c LIBS orlop_compose)
+orlop_unit_test(test_compose_stored SOURCES test_stored.c LIBS orlop_compose)
+set_source_files_properties(test_stored.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
 orlop_unit_test(test_traefik SOURCES test_traefik.c LIBS orlop_compose)
 orlop_unit_test(test_limits SOURCES test_limits.c LIBS orlop_compose)
 target_link_options(test_limits PRIVATE -Wl,--wrap=docker_socket_is,--wrap=clock_gettime)

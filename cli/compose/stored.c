@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The variables and files that the cluster stores for the app. deploy/manual/variables.md has their precedence. */
+#include <string.h>
+
+#include "load.h"
+#include "proto/base/text.h"
+
+static struct cf_stored_file copy_file(struct compose_project *c, const Orlop__Variable *v) {
+    char *data = cf_alloc(c, v->data.len + 1);
+    if (v->data.len) memcpy(data, v->data.data, v->data.len);
+    return (struct cf_stored_file){.path = cf_strdup(c, v->name), .data = data, .len = v->data.len};
+}
+
+bool cf_stored_fetch(struct compose_project *c, const char *app) {
+    if (!c->options->stored || c->stored_fetched) return false;
+    c->stored_fetched = true;
+    const Orlop__AppVariables *m = c->options->stored(c->options->stored_ctx, app);
+    if (!m || !m->n_variables) return false;
+
+    struct cf_node *vars = cf_new(c, CF_MAP, NULL);
+    c->stored_files = cf_alloc(c, m->n_variables * sizeof *c->stored_files);
+    for (size_t i = 0; i < m->n_variables; i++) {
+        const Orlop__Variable *v = m->variables[i];
+        if (v->file)
+            c->stored_files[c->n_stored_files++] = copy_file(c, v);
+        else
+            cf_put(c, vars, cf_strdup(c, v->name), cf_new_str(c, cf_strdup(c, v->value), NULL));
+    }
+    c->env_stored.vars = vars;
+    return vars->n > 0;
+}
+
+/* "~" has no absolute form without HOME, as in a source. */
+static const char *comparable_path(struct compose_project *c, const char *path) {
+    const char *full = cf_path_expand(c, path);
+    return full ? full : path;
+}
+
+const struct cf_stored_file *cf_stored_find_file(struct compose_project *c, const char *path) {
+    const char *wanted = c->n_stored_files ? comparable_path(c, path) : NULL;
+    for (size_t i = 0; i < c->n_stored_files; i++) {
+        struct cf_stored_file *f = &c->stored_files[i];
+        cf_tick(c);
+        if (!f->full_path) f->full_path = comparable_path(c, f->path);
+        if (str_eq(f->full_path, wanted)) return f;
+    }
+    return NULL;
+}
+
+int64_t cf_stored_open_env_file(struct compose_project *c, const struct cf_stored_file *stored,
+                                const struct cf_node *at) {
+    cf_charge(c, stored->len);
+    const int64_t number = cf_file_of_text(c, stored->path, ".", stored->data, stored->len);
+    if (number < 0) {
+        cf_issue(c, at, "io", "more than %d files in one project", CF_FILES);
+        return -1;
+    }
+    struct cf_file *f = c->files[number];
+    f->secret = true;
+    if (text_from_utf16(&f->text, &f->len) < 0) cf_no_memory(c);
+    return number;
+}
+
+const struct cf_node *cf_stored_additions_to(struct compose_project *c, const char *path) {
+    const struct cf_node *vars = c->env_stored.vars;
+    const bool applies = vars && vars->n && str_eq(cf_full_path(c, path), cf_full_path(c, ".env"));
+    return applies ? vars : NULL;
+}
+
+bool compose_lacks_variables(const struct compose_project *c) {
+    return c->lacks_variables;
+}
