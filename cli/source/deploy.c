@@ -17,12 +17,14 @@
 #include "cli/operations/up/up.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/validate/source_settings.h"
 #include "worker.h"
 
 struct outcome {
     uint64_t revision;
     bool changed;
     bool temporary; /* the failure is not caused by the commit */
+    bool sops_values_differ;
 };
 
 struct pipeline_run {
@@ -54,13 +56,20 @@ static int check_builds_allowed(const Orlop__SourceSettings *m, struct compose_p
     return 0;
 }
 
+static bool has_issue(const struct compose_project *p, const char *kind) {
+    const struct compose_issue *issues;
+    for (size_t i = 0, n = compose_issues(p, &issues); i < n; i++)
+        if (str_eq(issues[i].kind, kind)) return true;
+    return false;
+}
+
 /* An unset variable is an error here: a .env that Git ignores would otherwise empty a running app's passwords. */
 static int check_no_unset_variables(const struct compose_project *p) {
     const struct compose_issue *issues;
     for (size_t i = 0, n = compose_issues(p, &issues); i < n; i++)
         if (str_eq(issues[i].kind, "unset"))
             return cli_fail(EXIT_MANIFEST,
-                            "%.*s; set it in the repository's .env, or write ${NAME:-}",
+                            "%.*s; store it with `orlop env set`, or write ${NAME:-}",
                             (int) strcspn(issues[i].text, ":"), issues[i].text);
     return 0;
 }
@@ -72,8 +81,8 @@ static int check_service_keeps_variables(const Orlop__Service *before, const Orl
         if (strv_has(&unset, before->environment[i]->key))
             return cli_fail(
                 EXIT_MANIFEST,
-                "service %s would lose its variable %.100s; set it in the repository's .env",
-                s->name, before->environment[i]->key);
+                "service %s would lose its variable %.100s; store it with `orlop env set`", s->name,
+                before->environment[i]->key);
     return 0;
 }
 
@@ -121,8 +130,15 @@ static int deploy_project(struct cli *cli, const struct pipeline_run *run,
         return r;
     }
     r = up_write(c, &up, &(struct args){0}, app, &all, &keep, &a);
-    *run->outcome = (struct outcome){up.revision, up.changed, r == EXIT_NOT_RUNNING || up.busy};
+    *run->outcome = (struct outcome){.revision = up.revision,
+                                     .changed = up.changed,
+                                     .temporary = r == EXIT_NOT_RUNNING || up.busy};
     return r;
+}
+
+static const Orlop__AppVariables *variables_of_job(void *ctx, const char *app) {
+    (void) app;
+    return ((const struct pipeline_run *) ctx)->job->variables;
 }
 
 static int load_and_deploy_checkout(void *ctx) {
@@ -140,10 +156,21 @@ static int load_and_deploy_checkout(void *ctx) {
     if (clearenv() != 0 || setenv("HOME", "/tmp", 1) < 0) return EXIT_FAILED;
     if (chdir("/" WORKER_CHECKOUT) < 0 || (*m->path && chdir(m->path) < 0))
         return cli_fail(EXIT_MANIFEST, "the repository has no directory %s", m->path);
-    const struct compose_options options = {.decrypt = decrypt_via_worker,
-                                            .stay_in_directory = true};
+    const struct compose_options options = {
+        .decrypt = decrypt_via_worker,
+        .sops_values = source_reads_sops_literally(m) ? COMPOSE_SOPS_LITERAL : COMPOSE_SOPS_COMPOSE,
+        .stored = variables_of_job,
+        .stored_ctx = ctx,
+        .hide_host = true,
+        .stay_in_directory = true};
     int r = project_load(&cli, &options, &p);
     if (!r) r = deploy_project(&cli, run, p);
+    if (!r && has_issue(p, "sops-values")) {
+        run->outcome->sops_values_differ = true;
+        fputs("To read encrypted env files like unencrypted ones, repeat `orlop source add` with "
+              "--replace --sops-values compose\n",
+              stderr);
+    }
     compose_project_free(p);
     return r;
 }
@@ -179,6 +206,7 @@ int deploy_checkout(struct source_worker *w, Orlop__SourceRun *run, struct err *
     if (r == 0) {
         run->result = outcome.changed ? deployed : unchanged;
         run->revision = outcome.revision;
+        run->sops_values_differ = outcome.sops_values_differ;
         return 0;
     }
     if (r < 0 && r != -ETIMEDOUT) return r;

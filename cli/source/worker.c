@@ -16,8 +16,9 @@
 #include "proto/base/mem.h"
 #include "proto/platform/program.h"
 #include "proto/validate/source_settings.h"
+#include "redact.h"
 
-enum { JOB_MAX = 1 << 20, CHUNK_BYTES = 4096, ERROR_LINE_MAX = 300 };
+enum { JOB_MAX = 2 << 20, CHUNK_BYTES = 4096, ERROR_LINE_MAX = 300 };
 
 /* False: the output has ended. */
 static bool read_output(struct source_worker *w, int fd) {
@@ -85,11 +86,23 @@ char *worker_find_error_in_log(struct source_worker *w, const char *const words[
         for (size_t i = 0; words[i] && !strstr(at, "warning"); i++) found |= !!strstr(at, words[i]);
     }
     if (str_starts(line, "orlop: ")) line += strlen("orlop: ");
+    redact_variables(line, w->job->variables);
     size_t len = strnlen(line, ERROR_LINE_MAX);
     while (len && line[len - 1] == ' ') len--;
     line[len] = '\0';
     str_make_printable(line, "");
     return line;
+}
+
+static char *redacted_log(struct source_worker *w) {
+    const char *text = buf_str(&w->log);
+    /* The cut may have left the end of a value, which redaction would not recognize. */
+    if (w->log_cut && w->job->variables) text += strcspn(text, "\n");
+    auto_free char *log =
+        need(mem_printf("%s%s", w->log_cut ? "[earlier output was dropped]\n" : "", text));
+    redact_variables(log, w->job->variables);
+    str_make_printable(log, "\n\t");
+    return need(arena_strdup(&w->arena, log));
 }
 
 static int deploy(struct source_worker *w, Orlop__SourceResult *result, struct err *err) {
@@ -104,10 +117,8 @@ static int deploy(struct source_worker *w, Orlop__SourceResult *result, struct e
     if (r == 0) r = deploy_checkout(w, run, err);
     if (r == -ESTALE) return r;
     if (r < 0) str_make_printable(run->error = need(arena_strdup(&w->arena, err->text)), "");
-    auto_free char *log = need(
-        mem_printf("%s%s", w->log_cut ? "[earlier output was dropped]\n" : "", buf_str(&w->log)));
-    str_make_printable(log, "\n\t");
-    run->log = need(arena_strdup(&w->arena, log));
+    run->log = redacted_log(w);
+    run->variables_idx = w->job->variables ? w->job->variables->changed_idx : 0;
     result->run = run;
     return unusable ? 0 : r;
 }

@@ -24,6 +24,7 @@ orlop_unit_test(test_cli_config SOURCES test_cli_config.c LIBS orlop_cli)
 target_compile_definitions(test_cli_config PRIVATE
   CONFIG_FILE="${CMAKE_CURRENT_SOURCE_DIR}/config/compose.yaml")
 orlop_unit_test(test_cli_registry SOURCES test_cli_registry.c LIBS orlop_cli)
+orlop_unit_test(test_cli_redact SOURCES test_cli_redact.c LIBS orlop_cli)
 orlop_unit_test(test_cli_build SOURCES test_cli_build.c LIBS orlop_cli)
 orlop_unit_test(test_cli_dockerfile SOURCES test_cli_dockerfile.c LIBS orlop_cli)
 orlop_unit_test(test_cli_consistency SOURCES test_cli_consistency.c LIBS orlop_cli)
@@ -32,5 +33,5 @@ orlop_unit_test(test_cli_doctor SOURCES test_cli_doctor.c LIBS orlop_cli)
 orlop_unit_test(test_cli_watch SOURCES test_cli_watch.c LIBS orlop_cli)
 
 # protobuf-c's text fields are char *.
-set_source_files_properties(test_cli_docker_words.c test_cli_images.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
+set_source_files_properties(test_cli_docker_words.c test_cli_images.c test_cli_redact.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
 orlop_unit_test(test_cli_remote SOURCES test_cli_remote.c LIBS orlop_cli orlop_scheduler)

@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Removes the values of an app's stored variables from the log and the error of a deployment, which reach problems and
+ * chat. A message may quote a value, and a build may print one. Pure. */
+#ifndef ORLOP_CLI_SOURCE_REDACT_H
+#define ORLOP_CLI_SOURCE_REDACT_H
+
+#include "variables.pb-c.h"
+
+enum { REDACT_MIN_BYTES = 4 };
+
+/* Replaces in TEXT each line of a value or file that has at least REDACT_MIN_BYTES with "***". M may be NULL. */
+void redact_variables(char *text, const Orlop__AppVariables *m);
+
+#endif
