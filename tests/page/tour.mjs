@@ -173,6 +173,21 @@ async function backups() {
   await see(page.getByRole("row", { name: /shop_data/ }), /^[\d.]+ (B|KiB)$/);
 }
 
+async function variables() {
+  await go(page, "apps/shop/variables");
+  await press(page, "Set a variable");
+  await dialog.getByLabel("Name").fill("GREETING");
+  await dialog.getByLabel("Value").fill('"a" $b\nc');
+  await examine(page, "variable");
+  await press(dialog, "Set");
+  await see(page.getByRole("table", { name: "variables" }), "GREETING");
+  const stored = orlop(`-p shop -f ${SHOP}/compose.yaml config --stored-variables --environment`);
+  assert.ok(stored.includes('GREETING="a" $b\nc\n'));
+  await press(page, "Remove GREETING");
+  await press(dialog, "Remove");
+  await see(page, "No stored variables");
+}
+
 async function lists() {
   orlop("secret create password", "hunter2");
   for (const [place, text] of [
@@ -263,6 +278,7 @@ try {
   await breakAndRollBack();
   await terminalAndLogs();
   await markupStaysText();
+  await variables();
   await lists();
   await backups();
   await manyContainers();

@@ -44,6 +44,8 @@ interface Methods {
   "usage-history": [M.UsageHistoryRequest, M.UsageHistoryAnswer];
   "user-list": [M.Empty, M.UserList];
   "user-revoke": [M.UserRevokeRequest, M.UserRevocation];
+  "variable-change": [M.VariableChangeRequest, M.WriteAnswer];
+  "variable-list": [M.VariableRequest, M.VariableList];
 }
 
 export type Method = keyof Methods;

@@ -20,6 +20,7 @@ import { EventList } from "./events";
 import { Jobs } from "./jobs";
 import { Missing } from "./missing";
 import { Revisions } from "./revisions";
+import { Variables } from "./variables";
 
 function Rollout({ service: s }: { service: Service }) {
   const parts: [string, number][] = [
@@ -100,6 +101,7 @@ export function App({ cluster, name, tab }: { cluster: Cluster; name: string; ta
           ["Containers", to("containers")],
           ["Logs", to("logs")],
           ["Revisions", href(["apps", name, "revisions"])],
+          ["Variables", href(["apps", name, "variables"])],
           ...jobs,
           ["Events", href(["apps", name, "events"])],
         ]}
@@ -133,6 +135,7 @@ export function App({ cluster, name, tab }: { cluster: Cluster; name: string; ta
         </Logs>
       )}
       {tab === "revisions" && <Revisions app={name} current={app.revision} />}
+      {tab === "variables" && <Variables app={name} />}
       {tab === "jobs" && <Jobs app={name} />}
       {tab === "events" && <EventList app={name} />}
     </>

@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+// The variables and files that the cluster stores for an app. Their values never reach the browser.
+import { useMemo } from "preact/hooks";
+import { call } from "../link/api";
+import type { Variable, VariableInfo } from "../link/messages";
+import { useAnswer } from "../link/poll";
+import { ago } from "../model/format";
+import { type Action, ActionButton } from "../parts/action";
+import { Failure } from "../parts/basics";
+import { type Column, Table } from "../parts/table";
+
+const EVERY_MS = 2000;
+const LATER = "Running containers keep their values until the next deployment.";
+
+const variable = (name: string, value: string, file: boolean): Variable => ({
+  name,
+  value,
+  file,
+  data: "",
+  changed_unix_ms: 0,
+});
+
+const set = (app: string): Action => ({
+  verb: "Set",
+  subject: "a variable",
+  question: `It replaces a variable of the same name. ${LATER}`,
+  fields: (
+    <>
+      <label class="field">
+        Name
+        <input name="name" required autocomplete="off" spellcheck={false} />
+      </label>
+      <label class="field">
+        Value
+        <textarea name="value" rows={3} autocomplete="off" spellcheck={false} />
+      </label>
+    </>
+  ),
+  async run(form) {
+    const name = String(form.get("name")).trim();
+    await call("variable-change", { app, set: [variable(name, String(form.get("value")), false)] });
+    return `${name}: saved for the next deployment`;
+  },
+});
+
+const remove = (app: string, { name, kind }: VariableInfo): Action => ({
+  verb: "Remove",
+  subject: name,
+  question: LATER,
+  danger: true,
+  async run() {
+    await call("variable-change", { app, remove: [variable(name, "", kind === "file")] });
+    return `${name}: removed`;
+  },
+});
+
+const columnsOf = (app: string): Column<VariableInfo>[] => [
+  { name: "Name", look: "mono", text: (v) => v.name },
+  { name: "Kind", width: 7, look: "muted", text: (v) => v.kind },
+  {
+    name: "Changed",
+    width: 8,
+    look: "right muted wide",
+    text: (v) => ago(v.changed_unix_ms),
+    order: (v) => -v.changed_unix_ms,
+  },
+  { name: "Action", width: 7, look: "right", text: () => "", cell: (v) => <ActionButton action={remove(app, v)} /> },
+];
+
+export function Variables({ app }: { app: string }) {
+  const { answer, error } = useAnswer("variable-list", { app }, EVERY_MS);
+  const columns = useMemo(() => columnsOf(app), [app]);
+  const keyOf = (v: VariableInfo) => `${v.kind} ${v.name}`;
+  return (
+    <>
+      <Failure error={error} old={answer} />
+      {answer && (
+        <Table what="variables" rows={answer.variables} columns={columns} keyOf={keyOf} none="No stored variables.">
+          <ActionButton action={set(app)} />
+        </Table>
+      )}
+    </>
+  );
+}
