@@ -22,6 +22,7 @@ const struct cli_command cli_commands[] = {
     {"config", "validate a Compose file and print it resolved", cmd_config},
     {"create", "create an app's containers without starting them", cmd_create},
     {"ls", "list the running apps and their Compose files", cmd_ls},
+    {"env", "store an app's variables in the cluster", cmd_env},
     {"source", "deploy apps from Git repositories", cmd_source},
     {"job", "list scheduled jobs and their runs, or run one now", cmd_job},
     {"canary", "list, promote or abort canary releases", cmd_canary},

@@ -72,6 +72,7 @@ int cmd_data(struct cli *cli, int argc, char **argv);
 int cmd_dev(struct cli *cli, int argc, char **argv);
 int cmd_dashboard(struct cli *cli, int argc, char **argv);
 int cmd_doctor(struct cli *cli, int argc, char **argv);
+int cmd_env(struct cli *cli, int argc, char **argv);
 int cmd_down(struct cli *cli, int argc, char **argv);
 int cmd_events(struct cli *cli, int argc, char **argv);
 int cmd_exec(struct cli *cli, int argc, char **argv);

@@ -21,8 +21,8 @@ static struct compose_options options_of(struct cli *cli, const struct compose_o
     return o;
 }
 
-void project_freeze(struct cli *cli, const struct strv *services) {
-    struct compose_options o = options_of(cli, &(struct compose_options){.services = *services});
+void project_freeze(struct cli *cli, const struct compose_options *extra) {
+    struct compose_options o = options_of(cli, extra);
     compose_freeze_writable_files(&o);
 }
 
@@ -56,15 +56,6 @@ int project_load_quietly(struct cli *cli, const struct compose_options *extra,
     return compose_load(&o, ret);
 }
 
-bool project_services(struct cli *cli, bool all, struct strv *ret) {
-    struct compose_project *p = NULL;
-    bool there = project_load_quietly(cli, NULL, &p) == 0;
-    if (there) ensure(compose_services(p, ret) == 0);
-    if (there && all) ensure(compose_inactive(p, ret) == 0);
-    compose_project_free(p);
-    return there;
-}
-
 /* Says nothing when there is simply no file. */
 static int load_for_name(struct cli *cli, bool any, struct compose_project **ret) {
     struct compose_options o = options_of(cli, NULL);
@@ -73,6 +64,8 @@ static int load_for_name(struct cli *cli, bool any, struct compose_project **ret
     o.permissive = true;
     int r = compose_load(&o, ret);
     if (r == 0) return 0;
+    /* The cluster may store what is missing here. */
+    if (compose_lacks_variables(*ret) && compose_name_is_known(*ret)) return 0;
     cli->no_file = lacks_file(*ret);
     bool absent = cli->no_file && !cli->project.files.n;
     if (absent && any) return 0;

@@ -19,10 +19,7 @@ must_use int project_load_quietly(struct cli *cli, const struct compose_options 
 
 /* Freezes the files that containers can write (compose_freeze_writable_files). A command that redeploys automatically calls this
  * before its first load. */
-void project_freeze(struct cli *cli, const struct strv *services);
-
-/* Lists the active services, or ALL. False if no file can be read. */
-bool project_services(struct cli *cli, bool all, struct strv *ret);
+void project_freeze(struct cli *cli, const struct compose_options *extra);
 
 /* The app's name: -p, COMPOSE_PROJECT_NAME, or that of the Compose file. With ANY, no Compose file
  * means NULL: all apps. *ret_name is the caller's (mem_free). 0 or an exit code. */

@@ -5,7 +5,7 @@
 
 #include "cli/client/client.h"
 #include "cli/client/dry_run.h"
-#include "cli/client/open.h"
+#include "cli/client/stored_variables.h"
 #include "cli/compose/pre_start.h"
 #include "cli/core/args.h"
 #include "cli/core/project.h"
@@ -54,10 +54,9 @@ static int transfer_image(struct client *c, struct transfer_options *h,
     return r;
 }
 
-static int transfer_images(struct cli *cli, struct transfer_options *h, const struct args *args,
-                           struct compose_project *p) {
+static int transfer_images(struct cli *cli, struct client *c, struct transfer_options *h,
+                           const struct args *args, struct compose_project *p) {
     const char *missing = NULL;
-    auto_client struct client *c = NULL;
     h->dry_run = cli->dry_run;
     auto_strv struct strv done = {0};
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
@@ -66,7 +65,6 @@ static int transfer_images(struct cli *cli, struct transfer_options *h, const st
     if (r < 0) return cli_fail(EXIT_NOT_FOUND, "no such service '%s'", missing ? missing : "");
     if (compose_to_manifest(p, &a, &app) < 0) r = EXIT_MANIFEST;
     compose_print_issues(p, stderr);
-    if (!r) r = client_open(cli, &c);
     for (size_t i = 0; !r && i < app->n_services; i++) {
         bool named = !args->n || h->deps;
         for (int k = 0; k < args->n; k++)
@@ -82,6 +80,7 @@ static int run_command(struct cli *cli, const struct usage *u, const struct opt 
                        struct transfer_options *h, int argc, char **argv) {
     struct compose_options extra = {0};
     struct compose_project *p = NULL;
+    auto_client struct client *c = NULL;
     auto_args struct args args = {0};
     int r = args_parse(cli, u, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
@@ -89,8 +88,8 @@ static int run_command(struct cli *cli, const struct usage *u, const struct opt 
         r = args_error(u, "--policy: '%s' is neither 'missing' nor 'always'", h->policy);
     for (int i = 0; i < args.n; i++) ensure(strv_add(&extra.services, args.operands[i]) == 0);
     extra.only = args.n > 0;
-    if (!r) r = project_load(cli, &extra, &p);
-    if (!r) r = transfer_images(cli, h, &args, p);
+    if (!r) r = stored_variables_load_project(cli, &extra, &c, &p);
+    if (!r) r = transfer_images(cli, c, h, &args, p);
     compose_project_free(p);
     strv_fini(&extra.services);
     return r;

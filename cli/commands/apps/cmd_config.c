@@ -9,6 +9,7 @@
 
 #include "cli/client/client.h"
 #include "cli/client/open.h"
+#include "cli/client/stored_variables.h"
 #include "cli/core/args.h"
 #include "cli/core/atomic_file.h"
 #include "cli/core/project.h"
@@ -27,7 +28,7 @@ static const struct usage usage = {
 
 struct config {
     bool services, images, volumes, networks, profiles, models;
-    bool quiet, schema, environment, read_env, pin, lock;
+    bool quiet, schema, environment, read_env, pin, lock, stored;
     const char *format, *hash, *output;
 };
 
@@ -269,11 +270,14 @@ static int run(struct cli *cli, const struct config *c, const struct compose_opt
                const struct args *args) {
     struct compose_project *p = NULL;
     const char *missing = NULL;
-    int loaded = project_load(cli, o, &p), r = 0;
+    auto_client struct client *client = NULL;
+    const int loaded =
+        c->stored ? stored_variables_load_project(cli, o, &client, &p) : project_load(cli, o, &p);
+    int r = 0;
     if (!loaded && args->n && !o->variables)
         r = compose_select(p, args->operands, (size_t) args->n, &missing);
     if (loaded) {
-        r = refuse(c, p, loaded);
+        r = loaded == EXIT_MANIFEST ? refuse(c, p, loaded) : loaded;
     } else if (missing) {
         r = cli_fail(EXIT_NOT_FOUND, "no such service '%s'", missing);
     } else if (r < 0) {
@@ -310,6 +314,8 @@ int cmd_config(struct cli *cli, int argc, char **argv) {
          "print the configuration hash of these services (comma-separated, or '*')"},
         {0, "variables", NULL, OPT_FLAG, &extra.variables,
          "list the variables that the files use, with their defaults"},
+        {0, "stored-variables", NULL, OPT_FLAG, &c.stored,
+         "use the app's variables in the cluster, as 'up' does"},
         {0, "environment", NULL, OPT_FLAG, &c.environment,
          "print the environment used for interpolation"},
         {'o', "output", "FILE", OPT_TEXT, &c.output, "write to FILE instead"},

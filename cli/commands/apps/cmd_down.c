@@ -5,6 +5,7 @@
 #include "cli/client/client.h"
 #include "cli/client/dry_run.h"
 #include "cli/client/open.h"
+#include "cli/client/stored_variables.h"
 #include "cli/core/args.h"
 #include "cli/core/mode.h"
 #include "cli/core/project.h"
@@ -139,7 +140,8 @@ static void choose_of_file(struct cli *cli, struct client *c, const char *app, b
     struct compose_project *p = NULL;
     auto_strv struct strv named = {0};
     Orlop__App *spec;
-    if (project_load_quietly(cli, NULL, &p) == 0 && compose_to_manifest(p, a, &spec) == 0)
+    if (stored_variables_load_quietly(cli, NULL, &c, &p) == 0 &&
+        compose_to_manifest(p, a, &spec) == 0)
         choose_of(spec, app, local, &named);
     for (size_t i = 0; i < named.n; i++)
         if (!strv_has(ret, named.v[i]) && is_there(c, named.v[i], a))
@@ -237,7 +239,7 @@ static int leave_orphans(struct cli *cli, const struct down *d, const char *time
     auto_free char *app = NULL;
     Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
     const Orlop__AppStatusAnswer *now = NULL;
-    if (!mode_of(cli)->by_file || !project_services(cli, true, &file)) return 0;
+    if (!mode_of(cli)->by_file || !stored_variables_list_services(cli, true, &file)) return 0;
     arena_init(&a, CLIENT_ARENA_MAX);
     int r = project_app(cli, false, &app);
     if (!r) r = client_open(cli, &c);

@@ -29,13 +29,6 @@ static const struct usage logs_usage = {
     .summary = "Show the end of the output of Git, the builds and the deployment of a commit.",
     .min = 1,
     .max = 1};
-static const struct usage key_usage = {
-    .line = "source key APP",
-    .summary = "Print the age recipient for which SOPS files of this app must be encrypted. The\n"
-               "app and its source need not exist yet.",
-    .examples = "sops encrypt --age \"$(orlop source key shop)\" --in-place secrets.env",
-    .min = 1,
-    .max = 1};
 static const struct usage webhook_usage = {
     .line = "source webhook APP",
     .summary = "Print the URL and secret for a push webhook of GitHub, GitLab or Gitea.",
@@ -180,32 +173,18 @@ static int print_webhook(struct cli *cli, struct client *c, const char *app, Orl
     return EXIT_OK;
 }
 
-static int print_age_key_or_webhook(struct cli *cli, const struct usage *usage, int argc,
-                                    char **argv) {
+static int source_webhook(struct cli *cli, int argc, char **argv) {
     Orlop__SourceKeyRequest q = ORLOP__SOURCE_KEY_REQUEST__INIT;
     auto_args struct args args = {0};
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__SourceKey *response;
-    int r = args_parse(cli, usage, NULL, false, argc, argv, &args);
+    int r = args_parse(cli, &webhook_usage, NULL, false, argc, argv, &args);
     if (r) return args_exit(r);
     q.app = args.operands[0];
     r = source_open_client(cli, &c);
     if (!r) r = client_call(c, ORLOP__SOURCE_METHOD__SOURCE_KEY, &q, &a, &response);
-    if (r) return r;
-    if (usage == &webhook_usage) return print_webhook(cli, c, q.app, response);
-    Orlop__SourceKey *m = response;
-    if (!*m->webhook_secret) render_message("orlop: note: app %s has no source yet", q.app);
-    puts(render_printable(m->age_recipient));
-    return EXIT_OK;
-}
-
-static int source_key(struct cli *cli, int argc, char **argv) {
-    return print_age_key_or_webhook(cli, &key_usage, argc, argv);
-}
-
-static int source_webhook(struct cli *cli, int argc, char **argv) {
-    return print_age_key_or_webhook(cli, &webhook_usage, argc, argv);
+    return r ? r : print_webhook(cli, c, q.app, response);
 }
 
 /* --- ls, pause, resume, rm ------------------------------------------------------------------- */
@@ -266,7 +245,7 @@ static const struct cli_command verbs[] = {
     {"ls", "list sources and their state", source_ls},
     {"sync", "poll a source now", source_sync},
     {"logs", "show the build log of a commit", source_logs},
-    {"key", "print an app's public key for SOPS", source_key},
+    {"key", "print or replace an app's public key for SOPS", source_key},
     {"webhook", "print the URL and secret of a source's webhook", source_webhook},
     {"pause", "stop deploying new commits", source_pause},
     {"resume", "deploy new commits again", source_resume},

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "cli/client/client.h"
-#include "cli/client/open.h"
+#include "cli/client/stored_variables.h"
 #include "cli/compose/pre_start.h"
 #include "cli/core/mode.h"
 #include "cli/core/project.h"
@@ -14,6 +14,7 @@
 #include "cli/operations/up/tenant_problems.h"
 #include "cli/operations/up/up.h"
 #include "proto/base/clock.h"
+#include "proto/base/mem.h"
 #include "proto/validate/check.h"
 
 static const struct opt others[] = {
@@ -94,10 +95,10 @@ static void say_shared_volumes(const struct up *up, const Orlop__App *app,
     }
 }
 
-static int deploy_app(struct cli *cli, struct up *up, const struct args *args,
+/* Closes C. */
+static int deploy_app(struct cli *cli, struct client *c, struct up *up, const struct args *args,
                       struct compose_project *p, struct arena *a) {
     Orlop__App *app = NULL;
-    struct client *c = NULL;
     auto_strv struct strv only = {0}, keep = {0}, uncertain = {0};
     int64_t begin = clock_unix_ns();
     int r = select_services(args, up->no_deps, p, &only);
@@ -107,12 +108,11 @@ static int deploy_app(struct cli *cli, struct up *up, const struct args *args,
     if (!r) r = apply_scale(&up->scale, app);
     if (!r) r = up_check_attach_options(up, app, &only);
     ensure(compose_inactive(p, &keep) == 0);
-    if (!r) r = client_open(cli, &c);
     up->images.uncertain = &uncertain;
     if (!r) r = provide_images(cli, c, up, p, &only, app, a);
     if (!r) r = up_write(c, up, args, app, &only, &keep, a);
     up->images.uncertain = NULL;
-    if (r && c && r != EXIT_INTERRUPTED && r != EXIT_NOT_RUNNING)
+    if (r && up->images.client && r != EXIT_INTERRUPTED && r != EXIT_NOT_RUNNING)
         tenant_problems_print(&up->images, app);
     if (!r) say_shared_volumes(up, app, &only);
     if (!r && !cli->dry_run) r = up_follow(cli, c, up, p, args, app, &only, begin);
@@ -225,13 +225,14 @@ int cmd_up(struct cli *cli, int argc, char **argv) {
     for (int i = 0; i < args.n; i++) ensure(strv_add(&extra.services, args.operands[i]) == 0);
     bool beside = up.watch && !cli->dry_run && (up.attaches || up.follow);
     struct compose_project *p = NULL;
+    auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    if (!r && up.watch && !cli->dry_run) project_freeze(cli, &extra.services);
+    if (!r && up.watch && !cli->dry_run) stored_variables_freeze_project(cli, &extra.services);
     if (!r && beside) r = up_watch_fork_watcher(cli, &args, &up.watcher);
     extra.only = args.n > 0;
     extra.alone = up.no_deps;
-    if (!r) r = project_load(cli, &extra, &p);
-    if (!r) r = deploy_app(cli, &up, &args, p, &a);
+    if (!r) r = stored_variables_load_project(cli, &extra, &c, &p);
+    if (!r) r = deploy_app(cli, steal_ptr(&c), &up, &args, p, &a);
     up_watch_stop_watcher(&up.watcher);
     if (up.watch && !beside && !cli->dry_run && (!r || up_watch_continues_after_error(r)))
         r = up_watch(cli, &args, !r || r == EXIT_DEPLOYMENT ? UP_WATCH_RUNS : UP_WATCH_UNBUILT);

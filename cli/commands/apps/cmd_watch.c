@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 
 #include "cli/client/open.h"
+#include "cli/client/stored_variables.h"
 #include "cli/commands/images/image_store.h"
 #include "cli/core/args.h"
 #include "cli/core/project.h"
@@ -388,10 +389,15 @@ static int watch_loop(struct watch *w) {
     return cli_fail(EXIT_FAILED, "%s", err.text);
 }
 
+static int load_project(struct watch *w) {
+    const struct strv services = {.v = w->args->operands, .n = (size_t) w->args->n};
+    auto_client struct client *c = NULL;
+    stored_variables_freeze_project(w->cli, &services);
+    return stored_variables_load_project(w->cli, NULL, &c, &w->project);
+}
+
 static int run(struct watch *w, enum up_watch from) {
-    const struct compose_options some = {0};
-    project_freeze(w->cli, &(struct strv){.v = w->args->operands, .n = (size_t) w->args->n});
-    int r = project_load(w->cli, &some, &w->project);
+    int r = load_project(w);
     if (!r) r = load_watch_rules(w, w->args);
     w->unbuilt = from == UP_WATCH_UNBUILT;
     if (!r && from == UP_WATCH_FIRST && (r = run_up_for_watched_services(w)) &&

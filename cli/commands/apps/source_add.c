@@ -3,10 +3,12 @@
 #include <fcntl.h>
 #include <stdio.h>
 
+#include "cli/client/state_version.h"
 #include "cli/core/args.h"
 #include "cli/core/quantity.h"
 #include "cli/images/image_pull.h"
 #include "cli/output/render.h"
+#include "env_import.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/text.h"
@@ -93,19 +95,48 @@ static bool is_paused(struct client *c, char *app) {
     return r == 0 && m->n_sources && str_eq(m->sources[0]->state, "paused");
 }
 
+/* The variables come first, because the source deploys at once. *RET_OUTDATED: its last run had other ones. */
+static int store_variables(struct client *c, const Orlop__SourceAddRequest *add,
+                           Orlop__VariableChangeRequest *change, bool *ret_outdated) {
+    Orlop__SourceListRequest list = ORLOP__SOURCE_LIST_REQUEST__INIT;
+    Orlop__VariableRequest read = ORLOP__VARIABLE_REQUEST__INIT;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    const Orlop__SourceList *old;
+    const Orlop__AppVariables *stored;
+    list.app = read.app = change->app = add->settings->app;
+    int r = client_require_feature(c, GATED_VARIABLES);
+    if (!r) r = client_call(c, ORLOP__SOURCE_METHOD__SOURCE_LIST, &list, &a, &old);
+    if (r) return r;
+    if (old->n_sources && !add->replace) return 0; /* the scheduler will refuse the source */
+
+    r = client_write(c, ORLOP__VARIABLE_METHOD__VARIABLE_CHANGE, change);
+    if (!r) r = client_call(c, ORLOP__VARIABLE_METHOD__VARIABLE_VALUES, &read, &a, &stored);
+    const Orlop__SourceRun *last = old->n_sources ? old->sources[0]->last : NULL;
+    *ret_outdated = !r && last && last->variables_idx != stored->changed_idx;
+    return r;
+}
+
 static int add_source_and_sync(struct cli *cli, Orlop__SourceAddRequest *q, bool waits,
                                uint32_t timeout_s) {
     Orlop__SourceSyncRequest sync = ORLOP__SOURCE_SYNC_REQUEST__INIT;
+    Orlop__VariableChangeRequest variables = ORLOP__VARIABLE_CHANGE_REQUEST__INIT;
     auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     struct err why = {0};
+    bool is_outdated = false;
     if (source_settings_check(q->settings, q->credentials, &why) < 0)
         return args_error(&usage, "%s", why.text);
-    int r = source_open_client(cli, &c);
+    const struct strv *env_files = &cli->project.env_files;
+    int r = env_files->n ? env_import_files(env_files, &a, &variables) : 0;
+    if (!r) r = source_open_client(cli, &c);
+    if (!r && *q->settings->sops_values) r = client_require_feature(c, GATED_SOPS_SETTINGS);
+    if (!r && variables.n_set) r = store_variables(c, q, &variables, &is_outdated);
     if (!r) r = client_write(c, ORLOP__SOURCE_METHOD__SOURCE_ADD, q);
     if (r) return r;
     warn_of_risks(q->settings, q->credentials);
     sync.app = q->settings->app;
     sync.timeout_seconds = timeout_s;
+    sync.redeploy = is_outdated;
     if (q->replace && is_paused(c, sync.app)) {
         render_message("The settings are saved. 'orlop source resume %s' ends the pause.",
                        sync.app);
@@ -130,6 +161,10 @@ int source_add(struct cli *cli, int argc, char **argv) {
         {0, "path", "DIR", OPT_TEXT, &m.path, "the project's directory in the repository"},
         {'f', "file", "FILE", OPT_LIST, &files, "a Compose file, relative to that (repeatable)"},
         {0, "profile", "NAME", OPT_LIST, &profiles, "a profile to enable (repeatable)"},
+        {0, "env-file", "FILE", OPT_LIST, &cli->project.env_files,
+         "store the variables of this local file (repeatable)"},
+        {0, "sops-values", "HOW", OPT_TEXT, &m.sops_values,
+         "read encrypted env files as 'compose' does, or 'literal'"},
         {0, "every", "TIME", OPT_SECONDS, &m.every_seconds, "how often to poll (default 1m)"},
         {0, "ssh-key", "FILE", OPT_TEXT, &key, "a private deploy key without a passphrase"},
         {0, "known-hosts", "FILE", OPT_TEXT, &hosts,

@@ -7,6 +7,7 @@
 #include "source.pb-c.h"
 
 int source_add(struct cli *cli, int argc, char **argv);
+int source_key(struct cli *cli, int argc, char **argv);
 
 /* Also checks that the cluster supports sources. */
 must_use int source_open_client(struct cli *cli, struct client **ret);

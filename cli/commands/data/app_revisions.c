@@ -9,6 +9,7 @@
 #include "cli/client/client.h"
 #include "cli/client/dry_run.h"
 #include "cli/client/open.h"
+#include "cli/client/stored_variables.h"
 #include "cli/core/args.h"
 #include "cli/core/project.h"
 #include "cli/images/image_pull.h"
@@ -39,7 +40,7 @@ static const struct usage rollback_usage = {
 int app_is_current_service(struct cli *cli, struct client *c, const char *service, struct arena *a,
                            bool *ret) {
     struct compose_project *p = NULL;
-    bool there = cli->project.name || project_load_quietly(cli, NULL, &p) == 0;
+    bool there = cli->project.name || stored_variables_load_quietly(cli, NULL, &c, &p) == 0;
     const char *name = cli->project.name ? cli->project.name : there ? compose_name(p) : NULL;
     char *own = name ? need(arena_strdup(a, name)) : NULL;
     compose_project_free(p);

@@ -5,6 +5,7 @@
 
 #include "cli/client/client.h"
 #include "cli/client/open.h"
+#include "cli/client/stored_variables.h"
 #include "cli/core/args.h"
 #include "cli/core/project.h"
 #include "cli/operations/build/build_dir.h"
@@ -52,7 +53,8 @@ static enum build_dir_choice choose_build_mode(struct cli *cli, const struct bui
     if (cli->called == CALLED_COMPOSE) return BUILD_DIR_NO;
     enum build_dir_choice choice = build_dir_classify_operands(f, args->operands, args->n, NULL);
     if (choice == BUILD_DIR_ASK) {
-        (void) project_services(cli, true, &services); /* without a file there are none */
+        (void) stored_variables_list_services(cli, true,
+                                              &services); /* without a file there are none */
         choice = build_dir_classify_operands(f, args->operands, args->n, &services);
     }
     return choice;
@@ -78,10 +80,9 @@ static int build_services(struct cli *cli, const struct args *args, bool deps,
     for (int i = 0; i < args->n; i++) ensure(strv_add(&extra.services, args->operands[i]) == 0);
     extra.only = args->n > 0;
     extra.alone = !deps;
-    int r = project_load(cli, &extra, &p);
+    int r = stored_variables_load_project(cli, &extra, &c, &p);
     if (r && cli->no_file && !args->n && access("Dockerfile", F_OK) == 0)
         fputs("orlop: to build ./Dockerfile, run 'orlop build -t NAME .'\n", stderr);
-    if (!r) r = client_open(cli, &c);
     if (!r) r = build_selected_services(cli, c, p, args, deps, o);
     compose_project_free(p);
     strv_fini(&extra.services);

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 /* `orlop up --detach` for uploaded files. The Compose loader can read no other files.
- * authorize -> load -> pin image digests -> read the current app -> dry run or write
+ * authorize -> load -> read the stored variables, and load again if there are any -> pin image digests
+ * -> read the current app -> dry run or write
  * Nothing is built here. A registry resolves each tag, and the nodes pull later, unless the manifest needs the
  * volumes or ports of the image. */
 #include <errno.h>
 
 #include "bus.pb-c.h"
+#include "cli/client/client.h"
 #include "cli/compose/compose.h"
 #include "cli/operations/up/apply_request.h"
 #include "cli/operations/up/pipeline.h"
@@ -28,6 +30,8 @@ struct deploying {
     const Orlop__DeployRequest *wish;
     const Orlop__TokenInfo *who;
     struct compose_project *project;
+    int load_result;
+    const Orlop__AppVariables *variables;
     struct arena arena;
     Orlop__App *app;
     json_t *issues;
@@ -328,7 +332,12 @@ static void pin_images(struct call *c) {
 
 /* --- the files --------------------------------------------------------------------------------- */
 
-static int load_uploaded_project(struct call *c) {
+static const Orlop__AppVariables *fetched_variables(void *ctx, const char *app) {
+    (void) app;
+    return ((const struct deploying *) ctx)->variables;
+}
+
+static void load_uploaded_project(struct call *c) {
     struct deploying *d = c->data;
     const Orlop__DeployRequest *wish = d->wish;
     const struct strv executable = {.v = wish->executable, .n = wish->n_executable};
@@ -340,9 +349,17 @@ static int load_uploaded_project(struct call *c) {
                                       .n_sent = wish->n_files,
                                       .time_ms = *d->who->tenant ? DEPLOY_TENANT_MS : 0,
                                       .project_name = wish->name,
+                                      .stored = fetched_variables,
+                                      .stored_ctx = d,
                                       .files = {.v = wish->compose, .n = wish->n_compose},
                                       .profiles = {.v = wish->profiles, .n = wish->n_profiles}};
-    int r = compose_load(&o, &d->project);
+    compose_project_free(d->project);
+    d->load_result = compose_load(&o, &d->project);
+}
+
+static int convert_project(struct call *c) {
+    struct deploying *d = c->data;
+    int r = d->load_result;
     if (!r) r = compose_to_manifest(d->project, &d->arena, &d->app);
     const struct compose_issue *issues;
     for (size_t i = 0, n = compose_issues(d->project, &issues); i < n; i++)
@@ -361,6 +378,46 @@ static bool is_below_deploy_limit(const struct deploying *d) {
     return all < DEPLOYS_MAX && (!*d->who->tenant || (!own && of_tenants < DEPLOYS_OF_TENANTS_MAX));
 }
 
+static void on_variables(struct call *c) {
+    struct deploying *d = c->data;
+    /* An older leader has no variables, and a client that may not read them may not deploy the app either. */
+    if (d->why.code && !client_error_means_absent(d->why.code)) {
+        call_fail(c, &d->why);
+        return;
+    }
+    d->why = (struct err){0};
+    if (d->variables && d->variables->n_variables) load_uploaded_project(c);
+
+    int r = convert_project(c);
+    if (reject_if_errors(c)) return;
+    if (r < 0) {
+        call_fail(c, &(struct err){.code = r});
+        return;
+    }
+    d->app->logins = d->wish->logins;
+    d->app->n_logins = d->wish->n_logins;
+    d->pipeline = (struct pipeline){.project = d->project,
+                                    .app = d->app,
+                                    .arena = &d->arena,
+                                    .flags.no_build = true,
+                                    .dry_run = d->wish->dry_run,
+                                    .offline = d->wish->dry_run};
+    pin_images(c);
+}
+
+/* The files may name the app, so this needs a first load. */
+static void request_variables(struct call *c) {
+    struct deploying *d = c->data;
+    Orlop__VariableRequest q = ORLOP__VARIABLE_REQUEST__INIT;
+    q.app = *d->wish->name ? d->wish->name : unconst(compose_name(d->project));
+    if (!*q.app) {
+        on_variables(c);
+        return;
+    }
+    call_try(c, ORLOP__VARIABLE_METHOD__VARIABLE_VALUES, &q, &d->variables, &d->why);
+    call_then(c, on_variables);
+}
+
 /* Checks the role before the scheduler does, so that a viewer cannot make us parse files. */
 static void authorize_and_load_project(struct call *c) {
     struct deploying *d = c->data;
@@ -376,21 +433,8 @@ static void authorize_and_load_project(struct call *c) {
         return;
     }
     list_add_tail(&under_way, &d->link);
-    int r = load_uploaded_project(c);
-    if (reject_if_errors(c)) return;
-    if (r < 0) {
-        call_fail(c, &(struct err){.code = r});
-        return;
-    }
-    d->app->logins = d->wish->logins;
-    d->app->n_logins = d->wish->n_logins;
-    d->pipeline = (struct pipeline){.project = d->project,
-                                    .app = d->app,
-                                    .arena = &d->arena,
-                                    .flags.no_build = true,
-                                    .dry_run = d->wish->dry_run,
-                                    .offline = d->wish->dry_run};
-    pin_images(c);
+    load_uploaded_project(c);
+    request_variables(c);
 }
 
 static void free_deploy_state(struct call *c) {

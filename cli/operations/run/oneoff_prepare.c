@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "cli/client/open.h"
+#include "cli/client/stored_variables.h"
 #include "cli/compose/pre_start.h"
 #include "cli/core/project.h"
 #include "cli/operations/up/checkout_id.h"
@@ -108,7 +109,7 @@ static int load_project(struct preparation *x) {
     struct compose_options o = {.only = true, .alone = x->what->no_deps};
     const char *missing;
     ensure(strv_add(&o.services, service) == 0);
-    int r = project_load(x->images->cli, &o, &x->project);
+    int r = stored_variables_load_project(x->images->cli, &o, &x->images->client, &x->project);
     if (!r) collect_undeclared_volumes(x, x->project);
     if (!r) r = compose_select(x->project, &service, 1, &missing);
     if (r == -ENOENT) r = cli_fail(EXIT_NOT_FOUND, "no such service '%s'", service);
@@ -128,9 +129,10 @@ static int load_project_with_run_options(struct preparation *x) {
     const char *missing;
     ensure(strv_add(&o.services, service) == 0);
     int r = x->more ? 0 : EXIT_USAGE;
-    if (!r && (project_load_quietly(x->images->cli, &o, &x->changed) < 0 ||
-               compose_select(x->changed, &service, 1, &missing) < 0 ||
-               compose_to_manifest(x->changed, x->arena, &x->own) < 0))
+    if (!r &&
+        (stored_variables_load_quietly(x->images->cli, &o, &x->images->client, &x->changed) < 0 ||
+         compose_select(x->changed, &service, 1, &missing) < 0 ||
+         compose_to_manifest(x->changed, x->arena, &x->own) < 0))
         r = EXIT_USAGE;
     print_issues(x->changed, &options);
     strv_fini(&o.services);

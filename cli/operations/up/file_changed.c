@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "cli/client/client.h"
-#include "cli/client/open.h"
+#include "cli/client/stored_variables.h"
 #include "cli/core/project.h"
 #include "image_volumes.h"
 #include "proto/model/bind_image.h"
@@ -87,8 +87,8 @@ void file_changed_warn(struct cli *cli, const struct args *names) {
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__App *app;
-    if (project_load_quietly(cli, NULL, &p) == 0 && compose_to_manifest(p, &a, &app) == 0 &&
-        client_open(cli, &c) == 0)
+    if (stored_variables_load_quietly(cli, NULL, &c, &p) == 0 &&
+        compose_to_manifest(p, &a, &app) == 0)
         warn_if_differs_from_deployed(c, p, app, names, &a);
     compose_project_free(p);
 }

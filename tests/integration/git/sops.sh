@@ -31,8 +31,8 @@ services:
     deploy: {update_config: {monitor: 1ms}}
 secrets: {key: {file: key.pem}}
 YAML
-    printf 'PASSWORD=%s\nVERSION=%s\n' "$password" "$2" >secrets.env
-    printf '\xef\xbb\xbfTOKEN=hush$x\r\n' >.env
+    printf "PASSWORD='%s'\nVERSION=%s # a comment\n" "$password" "$2" >secrets.env
+    printf '\xef\xbb\xbfTOKEN=hush$$x\r\n' >.env
     printf 'line\n\n' >key.pem
     local file
     for file in secrets.env .env key.pem; do sops encrypt --age "$1" --in-place $file || fail "sops encrypt"; done
@@ -68,13 +68,51 @@ case_source_decrypts_with_the_cluster_key() {
     expect_code 0 orlop -p shop down
 }
 
+# shellcheck disable=SC2016 # Compose interpolates these
+case_encryption_changes_no_value() {
+    local add=(--token "$test_dir/token" --every 1h --replace)
+    repository same && project "$(orlop source key same)" 1
+    printf '%s\n' '# head' '' 'export A="a\nb \"c\"" # note' 'B=${A}:${TOKEN}' "C='\\n \$x'" 'D = d' 'E=x\ny' F= 'PLAIN=p' >secrets.env
+    push plain && add_approved same
+    sops encrypt --age "$(orlop source key same)" --in-place secrets.env && push encrypted || fail "sops encrypt"
+    expect_output 0 "the same as" orlop source sync same
+
+    printf '%s\n' 'QUOTED="q"' 'DOLLAR=a$$b' 'PLAIN=p' >secrets.env
+    sops encrypt --age "$(orlop source key same)" --in-place secrets.env && push fewer || fail "sops encrypt"
+    expect_output 0 "taken literally.*: QUOTED, DOLLAR$" orlop source add same "$url" "${add[@]}" --sops-values literal
+    eventually '^"q"$' variable same-web-1 QUOTED
+    expect_output 0 "encrypted values differ" orlop source ls
+    expect_output 0 "no new commit" orlop source add same "$url" "${add[@]}"
+    expect_output 0 "written as" orlop source add same "$url" "${add[@]}" --sops-values compose
+    eventually '^q$' variable same-web-1 QUOTED
+    expect_absent "the state" "values differ" orlop source ls
+    expect_code 0 orlop -p same down
+}
+
+case_key_is_replaced() {
+    local old new
+    old=$(orlop source key turn)
+    repository turn && project "$old" 1 && push first
+    add_approved turn
+    new=$(orlop source key turn --rotate) && [ "$new" != "$old" ] || fail "source key --rotate"
+    expect_output 0 "previous key $old" orlop source key turn
+    expect_output 0 "the same as" orlop source sync turn --redeploy
+    expect_code 0 orlop source key turn --retire
+    expect_output 3 "not encrypted for the key" orlop source sync turn --redeploy
+    project "$new" 1 && push "for the new key"
+    expect_output 0 "the same as" orlop source sync turn
+    expect_code 0 orlop -p turn down
+}
+
 case_client_decrypts_with_its_own_key() {
     mkdir "$test_dir/own" && cd "$test_dir/own" && project "$own" 1 || fail "project"
     expect_output 3 ".env is encrypted with SOPS" orlop up
     PATH=$plain_path expect_output 3 "sops" orlop up
     expect_absent "apps" own orlop app ls -q
-    SOPS_AGE_SSH_PRIVATE_KEY_FILE=$test_dir/own_key expect_code 0 orlop up
+    export SOPS_AGE_SSH_PRIVATE_KEY_FILE=$test_dir/own_key
+    expect_output 0 "took them literally: PASSWORD, VERSION" orlop up
     has_values own 1
+    ORLOP_SOPS_VALUES=literal expect_output 0 "VERSION: .1 # a comment" orlop config
     expect_code 0 orlop -p own down
 }
 
@@ -96,7 +134,8 @@ secrets: {key: {file: key.pem}}' >compose.yaml
 
 case_key_is_in_the_backup() {
     local recipient
-    recipient=$(orlop source key shop)
+    expect_code 0 orlop source key shop
+    recipient=$(orlop source key shop --rotate)
     expect_code 0 orlop backup state "$test_dir/state.backup"
     node_stop >/dev/null
     rm -rf "$ORLOP_STATE_DIR"

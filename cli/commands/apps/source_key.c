@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+/* orlop source key: prints or replaces the age key of an app. */
+#include <stdio.h>
+
+#include "cli/client/node_programs.h"
+#include "cli/client/state_version.h"
+#include "cli/core/args.h"
+#include "cli/output/render.h"
+#include "source_commands.h"
+
+static const struct usage usage = {
+    .line = "source key [OPTIONS] APP",
+    .summary = "Print the age recipient for which SOPS files of this app must be encrypted. The\n"
+               "app and its source need not exist yet.",
+    .examples = "sops encrypt --age \"$(orlop source key shop)\" --in-place secrets.env",
+    .min = 1,
+    .max = 1};
+
+static int change_key(struct client *c, char *app, const char *action) {
+    Orlop__SourceKeyChangeRequest q = ORLOP__SOURCE_KEY_CHANGE_REQUEST__INIT;
+    q.app = app;
+    q.action = (char *) (uintptr_t) action;
+    const int r = client_require_feature(c, GATED_SOPS_SETTINGS);
+    return r ? r : client_write(c, ORLOP__SOURCE_METHOD__SOURCE_KEY_CHANGE, &q);
+}
+
+static int print_key(struct client *c, char *app) {
+    Orlop__SourceKeyRequest q = ORLOP__SOURCE_KEY_REQUEST__INIT;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    Orlop__SourceKey *m;
+    q.app = app;
+    const int r = client_call(c, ORLOP__SOURCE_METHOD__SOURCE_KEY, &q, &a, &m);
+    if (r) return r;
+
+    if (!*m->webhook_secret) render_message("orlop: note: app %s has no source yet", app);
+    if (*m->previous_age_recipient)
+        render_message("orlop: note: the previous key %s still decrypts, until 'orlop source key "
+                       "%s --retire'",
+                       render_printable(m->previous_age_recipient), app);
+    node_programs_warn_sops(c);
+    puts(render_printable(m->age_recipient));
+    return EXIT_OK;
+}
+
+int source_key(struct cli *cli, int argc, char **argv) {
+    bool rotate = false, retire = false;
+    const struct opt opts[] = {
+        {0, "rotate", NULL, OPT_FLAG, &rotate, "create a new key; the previous one still decrypts"},
+        {0, "retire", NULL, OPT_FLAG, &retire, "stop decrypting with the previous key"},
+        {0}};
+    auto_args struct args args = {0};
+    auto_client struct client *c = NULL;
+    int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    if (rotate && retire) return args_error(&usage, "--rotate and --retire are mutually exclusive");
+
+    r = source_open_client(cli, &c);
+    if (!r && (rotate || retire)) r = change_key(c, args.operands[0], rotate ? "rotate" : "retire");
+    return r ? r : print_key(c, args.operands[0]);
+}
