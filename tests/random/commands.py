@@ -2,7 +2,7 @@
 
 READ_ONLY = """
 app diff, app history, app ls, audit, backup ls, backup state, backup status, ca ls, canary ls, completion, config, context ls, context show,
-data ls, doctor, events, export, help, image history, image inspect, image ls, image save, images, inspect, job history, job ls, logs, ls,
+data ls, doctor, env ls, events, export, help, image history, image inspect, image ls, image save, images, inspect, job history, job ls, logs, ls,
 network inspect, network ls, node inspect, node ls, port, port-forward, ps, route logs, route ls, route stats, sandbox ls, secret inspect, secret ls,
 sim, snapshot inspect, snapshot ls, stats, status, system df, task inspect, task ls, tenant inspect, tenant ls, token ls, top, version,
 image outdated, silence ls, source logs, source ls, source webhook, tenant usage, user ls, volume inspect, volume ls, volumes, wait, webhook ls, why
@@ -32,6 +32,6 @@ NOT_STEPS = {
     "sandbox env": "it only creates a token",
     "token rm, ca revoke, user revoke, dashboard": "they change users' access, and the operator uses the nodes' local sockets",
     "context create, context use, context rm, context export, context import": "they configure remote clients",
-    "source key": "it only creates the seed of keys, as `source add` does",
+    "source key": "it only creates or replaces keys, and the app has no encrypted files",
     "webhook add, webhook create, webhook rm, silence add, silence rm": "they change nothing that the app's clients see",
 }

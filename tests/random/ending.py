@@ -5,7 +5,7 @@ from pathlib import Path
 
 import app
 from checkpoint import Complaints, checkpoint, eventually
-from steps import data, failures, nodes, releases, sandboxes, services, sources
+from steps import data, failures, nodes, releases, sandboxes, services, sources, variables
 from world import World
 
 
@@ -24,6 +24,7 @@ async def recover(world: World) -> bool:
     if (await releases.roll_out(world)).code != 0:
         if not await checkpoint(world) or not await world.require_success(lambda: releases.roll_out(world)):
             return False
+    await variables.check(world)
     problems = (await world.status(world.witness())).problems
     if "backup.failed" in problems:
         await data.backup(world)

@@ -70,6 +70,8 @@ class World:
         self.has_source = False  # a failure may have kept the step from removing it
         self.sandbox = ""  # its ID
         self.sandbox_rows: set[str] = set()  # that it has acknowledged
+        self.variables: dict[str, bool] = {}  # whether each exists, after its last acknowledged change
+        self.variable_count = 0
         self.start_command = ""  # undoes the last `stop` step
 
     def span(self, name: str, until: Event = "step", downtime: Iterable[str] = (), victims: Iterable[int] = ()) -> Span:
