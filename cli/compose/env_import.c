@@ -43,6 +43,7 @@ int compose_import_env(const struct strv *files, struct strv *ret,
                        struct compose_project **ret_issues) {
     struct compose_project *c = *ret_issues = cf_project_new();
     ensure(c);
+    c->sops_values = COMPOSE_SOPS_COMPOSE;
     const int r = cf_guard(c, import_files, &(struct import){files, ret});
     if (r < 0) cf_no_memory_issue(c);
     return r < 0 ? r : c->n_errors ? -EINVAL : 0;

@@ -284,7 +284,7 @@ bool cf_find_files(struct compose_project *c, struct cf_node **ret_paths) {
         c->cwd = c->directory = c->given_directory = "/";
         take_environ(c);
         c->paths = *ret_paths = paths;
-        return true;
+        return choose_sops_values(c);
     }
     if (!c->sent && !getcwd(cwd, sizeof cwd)) {
         cf_issue(c, NULL, "io", "cannot get the working directory: %s", err_text(-errno));

@@ -46,7 +46,7 @@ case_values_arrive_unchanged_and_stay_secret() {
     expect "the file" "$(printf 'hunter2\0\377\n' | hex)" "$(orlop exec -T web cat /run/secrets/key </dev/null | hex)"
     expect "the secret" "$(printf %s "$odd" | hex)" "$(orlop exec -T web cat /run/secrets/from_variable </dev/null | hex)"
     expect_output 0 '^REF=hunter2' orlop run --rm -T web env </dev/null
-    expect_output 0 'REF: hunter2' orlop config --stored-variables
+    expect_output 0 'REF: "hunter2' orlop config --stored-variables
     expect_output 3 "ODD is missing" orlop config
 
     expect_code 0 orlop env set REF=hunter2-new

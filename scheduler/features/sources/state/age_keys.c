@@ -8,9 +8,13 @@
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
 #include "scheduler/state/rows.h"
-#include "sources.h"
 
 enum { ROW_BUDGET = 64 << 10 };
+
+bool sources_have_seed(const struct state *s) {
+    static const uint8_t none[sizeof s->source_seed];
+    return memcmp(s->source_seed, none, sizeof none) != 0;
+}
 
 /* M may borrow from the row that it replaces. */
 static int put_row(struct state *s, const Orlop__StoredAgeKey *m, struct err *why) {

@@ -8,6 +8,8 @@
 
 enum { AGE_KEYS_REPLACED_MAX = 8192, AGE_KEY_SALT_LEN = 16 };
 
+bool sources_have_seed(const struct state *s);
+
 static inline const Orlop__StoredAgeKey *age_keys_find(const struct state *s, const char *app) {
     return map_get(&s->source_age_keys, app);
 }

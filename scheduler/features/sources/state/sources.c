@@ -14,11 +14,6 @@ size_t sources_max(const struct state *s) {
     return s->rules < RULES_LARGER_LIMITS ? SOURCES_MAX_BEFORE : SOURCES_MAX;
 }
 
-bool sources_have_seed(const struct state *s) {
-    static const uint8_t none[sizeof s->source_seed];
-    return memcmp(s->source_seed, none, sizeof none) != 0;
-}
-
 bool source_run_is_rejected(const Orlop__SourceRun *run) {
     return str_eq(run->result, "rejected");
 }

@@ -18,7 +18,6 @@ static inline const Orlop__StoredSource *sources_find(const struct state *s, con
     return map_get(&s->sources, app);
 }
 
-bool sources_have_seed(const struct state *s);
 bool source_run_is_rejected(const Orlop__SourceRun *run);
 
 #endif
