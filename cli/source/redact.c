@@ -4,6 +4,7 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "cli/core/cli.h"
 #include "proto/base/mem.h"
 #include "proto/validate/source_settings.h"
 

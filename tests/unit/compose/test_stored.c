@@ -153,6 +153,18 @@ static void test_stored_files(void **state) {
     assert_null(strstr(issues(), "hunter"));
 }
 
+static void test_build_secret(void **state) {
+    const struct compose_options o = {0};
+    const struct compose_build *b;
+    (void) state;
+    assert_int_equal(load(o, WEB("build: {secrets: [key]}") "secrets: {key: {file: key.pem}}", NULL,
+                          (char *[]){"key.pem", "text\n", NULL}),
+                     0);
+    assert_int_equal(compose_build_of(project, "web", &b), 0);
+    assert_null(b->secrets[0].file);
+    assert_string_equal(b->secrets[0].value, "text\n");
+}
+
 static void test_host_is_hidden(void **state) {
     const struct compose_options o = {.hide_host = true, .environ = (char *[]){"HOME=/tmp", NULL}};
     (void) state;
@@ -210,11 +222,10 @@ static void test_encrypted_readings(void **state) {
 
 int main(void) {
 #define TEST(name) cmocka_unit_test_teardown(name, teardown)
-    const struct CMUnitTest tests[] = {TEST(test_precedence),
-                                       TEST(test_variables_extend_dotenv),
-                                       TEST(test_stored_files),
-                                       TEST(test_host_is_hidden),
-                                       TEST(test_name_that_needs_a_variable),
-                                       TEST(test_encrypted_readings)};
+    const struct CMUnitTest tests[] = {
+        TEST(test_precedence),        TEST(test_variables_extend_dotenv),
+        TEST(test_stored_files),      TEST(test_build_secret),
+        TEST(test_host_is_hidden),    TEST(test_name_that_needs_a_variable),
+        TEST(test_encrypted_readings)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
