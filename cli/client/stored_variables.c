@@ -2,8 +2,16 @@
 #include "stored_variables.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
 
 #include "open.h"
+#include "proto/base/fd.h"
+#include "proto/platform/os.h"
+#include "proto/platform/program.h"
+#include "proto/validate/variables.h"
+
+enum { PACKED_MAX = 2 * VARIABLES_BYTES_PER_APP };
 
 /* The loader asks for the variables once it knows the app's name. */
 struct fetch {
@@ -80,11 +88,40 @@ bool stored_variables_list_services(struct cli *cli, bool all, struct strv *ret)
     return loaded;
 }
 
+/* --- before a fork --------------------------------------------------------------------------- */
+
+static _Noreturn void fetch_and_write(struct fetch *f, const char *app, int fd) {
+    size_t len = 0;
+    const Orlop__AppVariables *m = fetch_variables(f, app);
+    const uint8_t *packed = m ? pb_pack(&m->base, &len) : NULL;
+    const bool sent = packed && fd_write_all(fd, packed, len) == 0;
+    client_close(*f->client);
+    _exit(sent ? EXIT_OK : EXIT_FAILED);
+}
+
+/* nng cannot be used after a fork if it was used before, and `up --watch` forks after the freeze. */
+static const Orlop__AppVariables *fetch_in_child(void *ctx, const char *app) {
+    struct fetch *f = ctx;
+    int ends[2];
+    if (pipe2(ends, O_CLOEXEC) < 0) return NULL;
+    auto_fd int reader = ends[0], writer = ends[1];
+    const pid_t pid = fork();
+    if (pid < 0) return NULL;
+    if (pid == 0) fetch_and_write(f, app, writer);
+
+    fd_close(&writer);
+    uint8_t *packed = need(arena_alloc(f->arena, PACKED_MAX));
+    const ssize_t len = fd_read_full(reader, packed, PACKED_MAX);
+    fd_close(&reader);
+    if (program_wait(pid) != 0 || len < 0) return NULL;
+    return arena_unpack(f->arena, &orlop__app_variables__descriptor, packed, (size_t) len);
+}
+
 void stored_variables_freeze_project(struct cli *cli, const struct strv *services) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    auto_client struct client *c = NULL;
-    struct fetch f = {.cli = cli, .client = &c, .arena = &a, .quiet = true};
-    const struct compose_options o =
-        options_with(&f, &(struct compose_options){.services = *services});
+    struct client *of_child = NULL;
+    struct fetch f = {.cli = cli, .client = &of_child, .arena = &a, .quiet = true};
+    const struct compose_options o = {
+        .services = *services, .stored = fetch_in_child, .stored_ctx = &f};
     project_freeze(cli, &o);
 }

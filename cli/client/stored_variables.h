@@ -16,7 +16,7 @@ must_use int stored_variables_load_quietly(struct cli *cli, const struct compose
                                            struct client **client, struct compose_project **ret);
 /* Lists the active services, or ALL. False if no file can be read. Prints nothing, and needs no cluster. */
 bool stored_variables_list_services(struct cli *cli, bool all, struct strv *ret);
-/* Like project_freeze. */
+/* Like project_freeze. Call it before the process has connected to anything; it can still fork afterwards. */
 void stored_variables_freeze_project(struct cli *cli, const struct strv *services);
 
 #endif
