@@ -34,6 +34,9 @@ services:
 volumes: {data: {}}
 YAML
 
+# Shortly after the start, the agent makes the kernel kill a container with data last, which may change the scores of all.
+is_ranked() { [ "$(orlop exec -T setuid cat /proc/1/oom_score_adj)" -lt "$(orlop exec -T "$1" cat /proc/1/oom_score_adj)" ]; }
+
 # An exec that enters less, or drops less, than its container (CVE-2026-109569): all that /proc tells of a
 # process, of pid 1 and of an exec, must agree.
 r10() {
@@ -48,6 +51,7 @@ readlink /proc/\$p/cwd
 cat /proc/\$p/mountinfo
 wc -l </proc/\$p/mountinfo"
     for service in plain tight more; do
+        wait_until 60 is_ranked $service || fail "the agent does not set the oom_score_adj of $service"
         one=$(orlop exec -T $service /bin/sh -c "$what" what 1) || fail "look at pid 1 of $service"
         [ "$(wc -l <<<"$one")" -gt 60 ] || fail "too few facts: $one"
         self=$(orlop exec -T $service /bin/sh -c "$what" what self) || fail "look at an exec in $service"
