@@ -7,6 +7,7 @@
 
 #include "agent/images/internal.h"
 #include "agent/images/redact.h"
+#include "agent/images/source.h"
 #include "bus.pb-c.h"
 #include "images.pb-c.h"
 #include "proto/base/mem.h"
@@ -35,6 +36,7 @@ int agent_images_new(uv_loop_t *loop, struct image_store *store, agent_images_in
                                .ctx = ctx,
                                .refs = 1,
                                .turn_ms = AGENT_IMAGES_TURN_MS,
+                               .dial_ms = SOURCE_DIAL_MS,
                                .failure_ms = AGENT_IMAGES_FAILURE_MS};
     workq_init(&a->threads, loop, WORKQ_IMAGES);
     workq_init(&a->looks, loop, WORKQ_IMAGE_QUERIES);

@@ -37,6 +37,7 @@ struct agent_images {
     struct list pulls;                          /* pull.c; the oldest is first */
     struct list waiting_imports, waiting_pulls; /* struct fair_share; the oldest is first */
     int64_t turn_ms;                            /* AGENT_IMAGES_TURN_MS, except in tests */
+    int64_t dial_ms;                            /* SOURCE_DIAL_MS, except in tests */
     int64_t failure_ms;                         /* AGENT_IMAGES_FAILURE_MS, except in tests */
     struct collection_schedule schedule;
     struct map fetches;     /* struct fetch */

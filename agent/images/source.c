@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* The scheduler names a source node, which is dialed for IMAGE_TAKE. IMAGE_FETCH through the scheduler is the
- * fallback if the node has no address, is not reached within DIAL_MS or has the wrong identity, or if the scheduler
+ * fallback if the node has no address, is not reached within SOURCE_DIAL_MS or has the wrong identity, or if the scheduler
  * is older. A stream that breaks or stalls for SOURCE_STALL_MS resumes from another node.
  * The first node is asked for the image's blobs, so that those in this node's store can be omitted.
  * The scheduler request stays open throughout, so that the scheduler can offer this node as a source. */
@@ -15,7 +15,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/timer.h"
 
-enum { DIAL_MS = 3000, TRIES = 8, ANSWER_BUDGET = 4096, BLOBS_BUDGET = 128 << 10, TICKET_MAX = 64 };
+enum { TRIES = 8, ANSWER_BUDGET = 4096, BLOBS_BUDGET = 128 << 10, TICKET_MAX = 64 };
 
 struct source {
     struct agent_images *owner;
@@ -39,7 +39,7 @@ struct source {
     struct omissions omitted;
     unsigned tries;
     bool progressed;    /* data arrived since the last stall check */
-    struct timer timer; /* DIAL_MS once, then every SOURCE_STALL_MS */
+    struct timer timer; /* SOURCE_DIAL_MS once, then every SOURCE_STALL_MS */
     unsigned refs;      /* the caller, and connections with a pending callback */
 };
 
@@ -263,7 +263,7 @@ static void dial(struct source *s, const char *address) {
     }
     s->refs++;
     s->connecting = true;
-    timer_start(&s->timer, s->owner->loop, DIAL_MS, on_dial_timeout, s);
+    timer_start(&s->timer, s->owner->loop, s->owner->dial_ms, on_dial_timeout, s);
 }
 
 /* ---- the IMAGE_SOURCE request ---- */

@@ -9,7 +9,7 @@
 #include "agent/images/incoming.h"
 
 /* Shorter than a sender's stall timeout, so that nodes downstream do not notice a failover. */
-enum { SOURCE_STALL_MS = 30000 };
+enum { SOURCE_DIAL_MS = 3000, SOURCE_STALL_MS = 30000 };
 
 struct source;
 

@@ -215,6 +215,7 @@ int setup(void **state) {
     assert_int_equal(agent_images_new(&r->loop, r->store.store, in_use, r, &r->images), 0);
     test_store_open(&r->lacking);
     assert_int_equal(agent_images_new(&r->loop, r->lacking.store, NULL, NULL, &r->fetching), 0);
+    r->fetching->dial_ms = DEADLINE_MS; /* a slow handshake must not switch to the relay */
     (void) snprintf(url, sizeof url, "ipc://%s/sock", r->store.dir);
     assert_int_equal(bus_new(&r->loop, &r->server), 0);
     assert_int_equal(bus_new(&r->loop, &r->client), 0);
