@@ -3,7 +3,7 @@
  *
  *   part     an incomplete restore
  *   new      the complete tree; `tree` holds its ID
- *   damaged  marker: `new` may differ from its tree, so no other tree is derived from it
+ *   checksum for a volume: shows whether `new` has changed since (staged_checksum.h)
  *   whole    for a volume: `new` plus its metadata, ready to be swapped in
  *   begun    marker: the target may have changed
  *   old      the previous files; `identity` has their record (prepare/volume_identity.h)
@@ -24,6 +24,7 @@
 #include "agent/prepare/volume_identity.h"
 #include "agent/prepare/volumes.h"
 #include "agent/snapshot/memory_cache.h"
+#include "agent/snapshot/staged_checksum.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/model/tenant.h"
@@ -227,7 +228,6 @@ static int create_partial_dir_with_quota(const struct restore_dir *f, int dir, s
     char path[SNAPDIR_PATH_MAX + 8];
     uint64_t bytes = f->what->place->machine ? 0 : f->what->limit_bytes;
     int r = fd_remove_tree(dir, "new");
-    if (r == 0) r = fd_remove_tree(dir, "damaged");
     if (r == 0 && mkdirat(dir, "part", 0700) < 0) r = -errno;
     if (r < 0) return err_set(err, r, "cannot create a directory in %s", f->dir);
     snprintf(path, sizeof path, "%s/part", f->dir);
@@ -279,7 +279,8 @@ static int restore_into_staging_dir(const struct restore_dir *f, int dir,
     bool is_linked = uses_memory_cache(f) && memory_cache_link_if_cached(store, &how->tree, part);
     int r = is_linked ? 0 : extract_and_validate_tree(f, part, store, how, err);
     if (r < 0) return r;
-    r = fd_replace_file(dir, "tree", f->what->tree, strlen(f->what->tree), 0600);
+    if (is_volume_restore(f)) r = staged_checksum_record(dir, "part");
+    if (r == 0) r = fd_replace_file(dir, "tree", f->what->tree, strlen(f->what->tree), 0600);
     if (r == 0) r = move_durably(dir, "part", "new");
     if (r == 0) r = sync_directory(dir, "..");
     if (r == 0) r = sync_directory(dir, "../..");
@@ -321,8 +322,23 @@ static void choose_base(const struct restore_dir *f, const struct snapstore_id *
     close_base(b);
     (void) !fd_remove_tree(AT_FDCWD, f->unused_dir);
 
-    const bool found = open_base(f->base_dirs[0], b) || open_base(f->base_dirs[1], b);
-    if (found && entry_exists(b->dir, "damaged")) close_base(b);
+    if (!open_base(f->base_dirs[0], b)) (void) open_base(f->base_dirs[1], b);
+}
+
+static int check_staged_files(int dir, const char *path, const struct snapstore *store,
+                              struct err *err) {
+    const int r = staged_checksum_verify(dir, "new", store->cancel);
+    if (r == -EUCLEAN)
+        return err_say(err, r,
+                       "the files of the copy were changed; to use them anyway, delete %s/%s", path,
+                       STAGED_CHECKSUM_FILE);
+    return r < 0 ? err_set(err, r, "cannot check the files in %s", path) : 0;
+}
+
+/* Release 0.5 recorded no checksum, and a user deletes it to accept changed files. */
+static void adopt_staged_files(const struct restore_dir *f, int dir) {
+    if (!is_volume_restore(f) || entry_exists(dir, STAGED_CHECKSUM_FILE)) return;
+    (void) !staged_checksum_record(dir, "new"); /* a full disk must not prevent a failover */
 }
 
 /* If a different tree is already staged, only the difference is restored. */
@@ -332,12 +348,18 @@ static int stage_tree(const struct restore_dir *f, const struct snapstore *store
     struct snapstore_tree known;
     auto_fd int dir = open_staging_dir(f);
     if (dir < 0) return err_set(err, dir, "cannot create %s", f->dir);
+    if (entry_exists(dir, "begun") || entry_exists(dir, "whole")) return 0;
+
+    struct err changed = {0};
     const bool is_staged = read_staged_tree(dir, &has),
-               is_intact = is_staged && !entry_exists(dir, "damaged");
-    /* A failover takes even a damaged copy, because it has no other. */
-    const bool is_done = is_staged && snapstore_id_eq(&has, &how.tree) &&
-                         (is_intact || snapstore_check_has_data(store, &has, NULL) < 0);
-    if (is_done || entry_exists(dir, "begun") || entry_exists(dir, "whole")) return 0;
+               is_intact = is_staged && check_staged_files(dir, f->dir, store, &changed) == 0,
+               is_same_tree = is_staged && snapstore_id_eq(&has, &how.tree);
+    if (is_same_tree && is_intact) {
+        adopt_staged_files(f, dir);
+        return 0;
+    }
+    if (is_same_tree && snapstore_check_has_data(store, &has, NULL) < 0)
+        return err_say(err, changed.code, "%s", changed.text);
 
     int r = is_staged ? 0 : check_orphan_quota(f, err);
     if (r == 0) r = check_file_count(f, store, &how.tree, err);
@@ -373,24 +395,29 @@ int restore_dir_stage(const struct restore_dir *f, const struct snapstore *store
     how.base_dir = base.files;
     const int r = stage_tree(f, store, how, err);
 
-    if (r == -EBADMSG && how.base) (void) !fd_replace_file(base.dir, "damaged", "", 0, 0600);
+    if (r == -EBADMSG && how.base) (void) !staged_checksum_invalidate(base.dir);
     if (r == 0 && is_volume_restore(f)) (void) !fd_remove_tree(AT_FDCWD, f->unused_dir);
     close_base(&base);
     return r;
 }
 
-static bool has_staged(const char *path, const struct snapstore_id *tree) {
+static int verify_staging_dir(const char *path, const struct snapstore_id *tree,
+                              const struct snapstore *store, struct err *err) {
     struct snapstore_id has;
     auto_fd int dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    return dir >= 0 && read_staged_tree(dir, &has) && snapstore_id_eq(&has, tree);
+    if (dir < 0 || !read_staged_tree(dir, &has) || !snapstore_id_eq(&has, tree)) return -ENODATA;
+    return check_staged_files(dir, path, store, err);
 }
 
-int restore_dir_verify(const struct restore_dir *f, struct err *err) {
+int restore_dir_verify(const struct restore_dir *f, const struct snapstore *store,
+                       struct err *err) {
     struct snapstore_id tree;
     if (snapstore_id_parse(f->what->tree, &tree) < 0)
         return err_say(err, -EINVAL, "invalid snapshot tree ID");
-    if (has_staged(f->dir, &tree) || has_staged(f->unused_dir, &tree)) return 0;
-    return err_say(err, -ENODATA, "%s is gone or unreadable", f->dir);
+
+    int r = verify_staging_dir(f->dir, &tree, store, err);
+    if (r == -ENODATA) r = verify_staging_dir(f->unused_dir, &tree, store, err);
+    return r == -ENODATA ? err_say(err, r, "%s is gone or unreadable", f->dir) : r;
 }
 
 /* ---- swap ---- */

@@ -23,8 +23,10 @@ struct restore_dir {
 
 must_use int restore_dir_stage(const struct restore_dir *f, const struct snapstore *store,
                                struct err *err);
-/* Both give -ENODATA if the requested tree is not staged. The first changes nothing, and reads no file of the tree. */
-must_use int restore_dir_verify(const struct restore_dir *f, struct err *err);
+/* Both give -ENODATA if the requested tree is not staged. The first changes nothing, and gives -EUCLEAN if the staged files
+ * have changed; so does staging the same tree again, if the store cannot supply them. */
+must_use int restore_dir_verify(const struct restore_dir *f, const struct snapstore *store,
+                                struct err *err);
 must_use int restore_dir_swap(const struct restore_dir *f, struct err *err);
 must_use int restore_dir_undo(const struct restore_dir *f, struct err *err);
 

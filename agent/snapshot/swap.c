@@ -81,7 +81,7 @@ static int run_swap_step(Orlop__NodeSwapRequest__Step step, const struct restore
                          const struct snapstore *store, struct err *err) {
     bool is_path = restore_is_path(f->what);
     if (step == ORLOP__NODE_SWAP_REQUEST__STEP__CHECK) return check_subpath(f->what, store, err);
-    if (step == ORLOP__NODE_SWAP_REQUEST__STEP__VERIFY) return restore_dir_verify(f, err);
+    if (step == ORLOP__NODE_SWAP_REQUEST__STEP__VERIFY) return restore_dir_verify(f, store, err);
     if (step == ORLOP__NODE_SWAP_REQUEST__STEP__STAGE) return stage(f, store, err);
     if (step == ORLOP__NODE_SWAP_REQUEST__STEP__SWAP)
         return is_path ? restore_path_swap(f, store, err) : restore_dir_swap(f, err);

@@ -67,8 +67,9 @@ static enum health assess_copy(const struct sched *s, const struct standby *b,
     if (r < 0)
         return r == -ENOSPC && b->node->mode == ORLOP__NODE_MODE__NODE_ACTIVE ? NO_ROOM : MISSING;
     if (!standby_has_copy(b)) return assess_first_copy(b, &failure, why);
-    if (facts->copy_is_gone) {
-        err_say(why, -ENODATA, "the files of its copy are gone from node %s", b->row->node);
+    if (facts->copy.code) {
+        err_say(why, -ENODATA, "the files of its copy %s node %s",
+                facts->copy.code == -EUCLEAN ? "were changed on" : "are gone from", b->row->node);
         return MISSING;
     }
     if (standby_check_covers_all_data(b, why) < 0) return MISSING;
@@ -219,7 +220,7 @@ static void report_standby_problems(const struct problem_sink *to, const struct 
     const bool is_due = failover_plan_if_due(&a, b, &facts, &unused, &blocked) < 0;
     struct finding automatic = f;
     if (!b->policy->max_loss_ms && b->row && standbys_is_last_copy(b->state, b->row) &&
-        !facts.copy_is_gone)
+        !facts.copy.code)
         automatic.template = "run `orlop failover -p APP SERVICE`";
     if (is_due || (health == READY && why.code))
         problem_report(to, automatic, "it cannot fail over automatically: %s",
@@ -240,7 +241,7 @@ static void report_standby_problems(const struct problem_sink *to, const struct 
     f.kind = health == LATE      ? PROBLEM_STANDBY_LATE
              : health == NO_ROOM ? PROBLEM_STANDBY_NO_ROOM
                                  : PROBLEM_STANDBY_MISSING;
-    if (facts.copy_is_gone && standbys_is_last_copy(b->state, b->row))
+    if (facts.copy.code && standbys_is_last_copy(b->state, b->row))
         f.template = "bring back the primary's volumes, or mount the standby's disk; otherwise see "
                      "`orlop help standby`";
     if (health == COPYING) f.delay_ms = PROBLEM_STARTUP_MS;

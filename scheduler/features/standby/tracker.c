@@ -45,7 +45,7 @@ bool standby_tracker_cancel_copy(struct standby_tracker *t) {
 }
 
 bool standby_tracker_has_lost_copy(const struct standby_tracker *t, const struct standby *b) {
-    return t->verification.is_gone && standby_verification_is_current(&t->verification, b);
+    return t->verification.defect.code && standby_verification_is_current(&t->verification, b);
 }
 
 void standby_trackers_prune(struct sched *s) {
@@ -93,7 +93,7 @@ struct standby_facts standby_facts_of(const struct sched *s, const struct standb
     /* Read the time since the last heartbeat first, so that a delay here can only overestimate the data loss. */
     if (b->primary && s->ready) facts.silent_ms = agents_silent_ms(s->agents, b->primary->name);
     if (!t) return facts;
-    facts.copy_is_gone = standby_tracker_has_lost_copy(t, b);
+    if (standby_tracker_has_lost_copy(t, b)) facts.copy = t->verification.defect;
     if (t->images_hash) facts.images = t->images;
     const int64_t shrank_ms = last_fence_decrease_ms(t, b),
                   since_shrank_ms = clock_mono_ms() - shrank_ms;

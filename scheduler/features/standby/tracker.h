@@ -16,13 +16,13 @@ struct standby_clock {
     int64_t requested_ms; /* by this machine's CLOCK_BOOTTIME */
 };
 
-/* The last check that the ready copy still exists (verify.h). */
+/* The last check that the ready copy is intact (verify.h). */
 struct standby_verification {
     struct node_call *call;
-    int64_t due_ms;
+    int64_t started_ms, due_ms;
     uint64_t swap; /* this and the next identify the copy */
     int64_t copy_unix_ms;
-    bool is_gone;
+    struct err defect; /* -ENODATA: its files are gone; -EUCLEAN: they have changed */
 };
 
 static inline bool standby_verification_is_current(const struct standby_verification *v,

@@ -3,20 +3,33 @@
 
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
+#include "proto/base/str.h"
 #include "proto/model/state_version.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 
-enum { VERIFY_INTERVAL_MS = 10000, VERIFY_TIMEOUT_MS = 30000 };
+enum {
+    VERIFY_INTERVAL_MS = 10000,
+    VERIFY_TIMEOUT_MS = 600000,
+    PAUSE_PER_DURATION = 50, /* the node stats every file, which must not keep it busy */
+};
+
+static void postpone_after_slow_check(struct standby_verification *v) {
+    const int64_t pause_ms = (clock_mono_ms() - v->started_ms) * PAUSE_PER_DURATION;
+    if (pause_ms <= VERIFY_INTERVAL_MS) return;
+    v->due_ms = v->started_ms + (pause_ms < VERIFY_TIMEOUT_MS ? pause_ms : VERIFY_TIMEOUT_MS);
+}
 
 /* Any other error says nothing about the copy. */
 static void on_verified(void *ctx, const struct node_call *call, const struct err *err) {
     struct standby_tracker *t = ctx;
     struct standby_verification *v = &t->verification;
     (void) call;
-    if (err->code == 0) v->is_gone = false;
-    if (err->code != -ENODATA || v->is_gone) return;
+    postpone_after_slow_check(v);
+    if (err->code == 0) v->defect = *err;
+    if (err->code != -ENODATA && err->code != -EUCLEAN) return;
+    if (v->defect.code && str_eq(err->text, v->defect.text)) return;
 
-    v->is_gone = true;
+    v->defect = *err;
     log_warn("standby.verify", "app=%s service=%s node=%s error=\"%s\"", t->app, t->service,
              t->node, err->text);
 }
@@ -50,5 +63,6 @@ void standby_verify_if_due(struct sched *s, const struct standby *b, struct stan
         return;
 
     node_call_set_timeout(s, v->call, VERIFY_TIMEOUT_MS);
-    v->due_ms = clock_mono_ms() + VERIFY_INTERVAL_MS;
+    v->started_ms = clock_mono_ms();
+    v->due_ms = v->started_ms + VERIFY_INTERVAL_MS;
 }

@@ -20,6 +20,7 @@ reboot_with_empty_disk() {
     find "$test_dir/$1/state/volumes" -mindepth 1 -delete
     machine_boot "$1"
 }
+failover_output() { o failover --force --dry-run db 2>&1 | cat; }
 has_no_container() { [ -z "$(as "$1" node_processes)" ]; }
 
 case_failover_with_a_project_file() {
@@ -87,6 +88,42 @@ case_deleted_copy_is_noticed() {
     machine_boot "$primary"
     await_standby "$since"
     expect_db "$primary" deleted
+}
+
+# The next copy updates the spare directory in place, which must not carry the damage over.
+case_changed_copies_are_replaced() {
+    deploy 2s kept
+    for word in one two; do
+        expect_code 0 o exec -T db sh -c "echo $word >/data/other"
+        await_copy
+    done
+    rm "$test_dir/$second"/state/volumes/.swaps/*/*/new/word || fail "delete a file of both copies"
+    await_copy
+    expect_output 0 'no writes were lost' o failover db
+    expect_db "$second" kept
+}
+
+case_changed_copy_needs_consent() {
+    deploy 2s original
+    write_shop 1h
+    expect_code 0 o up
+    await_standby
+    machine_kill "$primary"
+    await_down "$primary"
+    for file in $(files_containing original "$test_dir/$second/state/volumes/.swaps"); do echo modified >"$file"; done
+    expect_output 1 "the files of the copy were changed" o failover --force --yes db
+    eventually "were changed on node m$second" standby .reason
+    expect "the state" missing "$(standby .state)"
+
+    for volume in data wal; do
+        eventually "to use them anyway, delete /.*shop_$volume/checksum" failover_output
+        rm "$(failover_output | grep -o '/[^ ]*/checksum')" || fail "accept the changed files of $volume"
+    done
+    eventually '^(ready|late)$' standby .state
+    expect_code 0 o failover --force --yes db
+    expect_db "$second" modified
+    machine_boot "$primary"
+    await_salvage
 }
 
 case_copy_survives_a_change_of_volumes() {

@@ -117,7 +117,9 @@ static int plan_promotion(struct arena *a, const struct standby *b,
                           struct err *why) {
     struct err omitted = {0};
     if (!b->row->ready->n_parts) return err_say(why, -ENODATA, "its first copy was not completed");
-    if (facts->copy_is_gone)
+    if (facts->copy.code == -EUCLEAN)
+        return err_say(why, -ENODATA, "on node %s, %s", b->row->node, facts->copy.text);
+    if (facts->copy.code)
         return err_say(why, -ENODATA,
                        "the files of its copy are gone from node %s; if a disk is unmounted there, "
                        "mount it",

@@ -10,7 +10,7 @@ enum { FAILOVER_SCHEDULERS_MIN = 3 };
 
 /* What only the leader knows. */
 struct standby_facts {
-    bool copy_is_gone; /* from the standby node's disk */
+    struct err copy; /* from the standby node. -ENODATA: its files are gone; -EUCLEAN: changed */
     bool age_known;
     int64_t age_ms;    /* of the ready copy; an upper bound */
     int64_t silent_ms; /* of the primary: agents_silent_ms() */
