@@ -53,6 +53,25 @@ static int check_nodes_exist(struct client *c, const struct strv *names) {
     return r;
 }
 
+/* Any scheduler responds, so a wrong name is rejected before the user confirms a plan. */
+static int check_schedulers_exist(struct client *c, const struct strv *names) {
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    Orlop__Empty q = ORLOP__EMPTY__INIT;
+    Orlop__MemberListAnswer *list;
+    int r = client_call(c, ORLOP__METHOD__MEMBER_LIST, &q, &a, &list);
+    for (size_t i = 0; !r && i < names->n; i++) {
+        bool exists = false;
+        for (size_t k = 0; k < list->n_members; k++) {
+            const Orlop__Member *m = list->members[k]->member;
+            exists |= m && str_eq(m->node, names->v[i]);
+        }
+        if (!exists)
+            r = cli_fail(cli_exit_of(-ENOENT), "%s is not one of the other schedulers",
+                         names->v[i]);
+    }
+    return r;
+}
+
 /* Until the leader has marked a node down, a failover would try to copy from it. Returns -EBUSY if one stays up. */
 static int await_nodes_down(struct client *c, const struct strv *lost, struct err *err) {
     const int64_t began_ms = clock_mono_ms();
@@ -151,7 +170,8 @@ static int take_over(struct client *c, const struct recover_options *o) {
         shown.n = 0; /* nothing is confirmed yet */
         r = check_nodes_exist(c, &o->lost);
     } else {
-        r = confirm_takeover(o, &shown);
+        r = check_schedulers_exist(c, &o->lost);
+        if (!r) r = confirm_takeover(o, &shown);
         if (!r) r = recover_lost_quorum(c, &o->lost);
     }
     return r ? r : fail_over_standbys(c, o, &shown);

@@ -67,6 +67,7 @@ case_second_server_takes_over() {
     machine_kill 1
     eventually 'take over on m2 with .orlop recover --lost m1 --failover' no_leader 2
     expect_output 9 '^shop/db +m1 +m2 +unknown' m2 status
+    expect_output 5 'm9 is not one of the other schedulers' m2 recover --lost m9 --failover
     expect_output 2 'shop/db starts on m2 from a copy that is about [0-9ms]+ old' m2 recover --lost m1 --failover
     expect "the leader without a confirmation" false "$(status_of 2 .has_leader)"
     expect_output 0 'failover of db from m1 to m2' m2 recover --lost m1 --failover --yes
