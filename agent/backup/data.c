@@ -39,14 +39,22 @@ static const char *restic_device_id_feature(const struct restic *restic) {
     return restic_has_feature(restic, name) ? name : NULL;
 }
 
+/* Without one of these, restic would read all snapshots of all apps. Returns NULL if out of memory. */
+static char *parent_option(const Orlop__BackupParent *parent) {
+    if (!parent) return mem_strdup("--force=false");
+    return *parent->restic_id ? mem_printf("--parent=%s", parent->restic_id)
+                              : mem_strdup("--force");
+}
+
 static int upload_snapshot_view(struct backup_step *s, struct tree_view *view) {
     const Orlop__NodeBackupRequest *q = s->request;
     struct view_mount mount;
     auto_free char *tags = backup_tags_format(q->info, q->app);
-    if (!tags) return err_set(&s->err, -ENOMEM, "cannot start restic");
+    auto_free char *parent = parent_option(q->parent);
+    if (!tags || !parent) return err_set(&s->err, -ENOMEM, "cannot start restic");
     const struct restic_command command = {.args = RESTIC_ARGS("backup", "--quiet", "--json",
-                                                               "--host", q->upload->node, "--tag",
-                                                               tags, "--", q->app),
+                                                               parent, "--host", q->upload->node,
+                                                               "--tag", tags, "--", q->app),
                                            .mount = &mount,
                                            .feature = restic_device_id_feature(&s->restic)};
     int r = view_mount_init(&mount, view, &s->err);

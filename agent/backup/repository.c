@@ -129,9 +129,17 @@ int backup_step_claim_ownership(struct backup_step *s) {
     return r < 0 ? r : write_ownership_claim(s);
 }
 
+static int add_parents_to_response(struct backup_step *s) {
+    Orlop__BackupDataSnapshots *m = s->response.data = arena_alloc(&s->arena, sizeof *m);
+    if (m && backup_index_newest_data(&s->arena, &s->index, m) == 0) return 0;
+    s->response.data = NULL;
+    return err_set(&s->err, -ENOMEM, "cannot list the repository");
+}
+
 int backup_step_open_as_owner(struct backup_step *s) {
     int r = backup_require_owner(s, s->request->info->number - 1);
-    return r < 0 ? r : write_ownership_claim(s);
+    if (r == 0) r = write_ownership_claim(s);
+    return r < 0 ? r : add_parents_to_response(s);
 }
 
 /* ---- retention ---- */

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "proto/base/image_name.h"
+#include "proto/base/map.h"
 #include "proto/base/mem.h"
 #include "proto/model/backup.h"
 #include "proto/model/zone.h"
@@ -172,6 +173,24 @@ bool backup_uses_data_of(const Orlop__BackupInfo *catalog, uint64_t number) {
     for (size_t i = 0; i < catalog->n_uses; i++)
         if (catalog->uses[i] == number) return true;
     return catalog->number == number;
+}
+
+int backup_index_newest_data(struct arena *a, const struct backup_index *index,
+                             Orlop__BackupDataSnapshots *ret) {
+    struct map seen = {0};
+    orlop__backup_data_snapshots__init(ret);
+    ret->snapshots = arena_alloc(a, (index->n_data + 1) * sizeof *ret->snapshots);
+    int r = ret->snapshots ? 0 : -ENOMEM;
+    for (size_t i = index->n_data; r == 0 && i > 0; i--) {
+        Orlop__BackupDataSnapshot *data = index->data[i - 1];
+        auto_free char *key = mem_printf("%s %s", data->app, data->node);
+        if (key && map_get(&seen, key)) continue;
+
+        r = key ? map_set(&seen, key, data) : -ENOMEM;
+        ret->snapshots[ret->n_snapshots++] = data;
+    }
+    map_fini(&seen);
+    return r;
 }
 
 static bool has_data_of_app(const struct backup_index *index, const Orlop__BackupInfo *catalog,

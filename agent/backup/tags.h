@@ -46,6 +46,9 @@ must_use int backup_index_parse(struct arena *a, const char *json, struct backup
                                 struct err *err);
 /* Whether CATALOG can refer to data that the backup NUMBER has uploaded. */
 bool backup_uses_data_of(const Orlop__BackupInfo *catalog, uint64_t number);
+/* Selects the newest data snapshot of each app and node. -ENOMEM. */
+must_use int backup_index_newest_data(struct arena *a, const struct backup_index *index,
+                                      Orlop__BackupDataSnapshots *ret);
 /* Appends the IDs of the expired catalogs, and of the data that no remaining catalog uses.
  * Only backups with the same owner as NEWEST expire. -ESTALE if NEWEST is not the last backup of the index. */
 must_use int backup_index_expired(const struct backup_index *index,

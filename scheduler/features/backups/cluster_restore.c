@@ -23,6 +23,7 @@
 #include "state/restore_plan.h"
 
 enum { RESTORE_POLL_MS = 100, RESTORE_RELEASE_MS = 5000, RESTORE_RETRY_MS = 600000 };
+enum { RESTORE_QUOTA_MS = 120000 };
 enum { RESTORE_DOUBLINGS_MAX = 5 }; /* of the delay, since a retry may download the data again */
 enum { RESTORE_LIST_MS = 60000, RESTORE_LIST_BYTES = 32 << 20 }; /* for a node's volumes */
 
@@ -34,6 +35,7 @@ struct cluster_restore {
     char *snapshot;       /* of the current app */
     uint64_t swap_id;     /* of its rollback; 0: none was proposed */
     bool fetched;         /* by this operation, so no earlier rollback has used it */
+    unsigned quota_polls;
     struct err swap_error;
     Orlop__Snap *listed; /* a copy of that snapshot, for the search for existing volumes */
     bool *exists;        /* for each of its parts */
@@ -197,6 +199,12 @@ static int begin_rollback(struct operation *op, const Orlop__Snap *snap) {
         str_hash(x->client_id, sizeof x->client_id) + begin.request->number;
     exclude_stopped_services(s, begin.swap);
     r = apply__check_swap_request(s, &begin, &op->err);
+    /* The rollback of the tenant's previous app counts against the quota until that app has started. */
+    if (r == -EDQUOT && x->quota_polls++ < RESTORE_QUOTA_MS / RESTORE_POLL_MS) {
+        x->swap_id = 0;
+        op->err = (struct err){0};
+        return op_delay(op, RESTORE_POLL_MS, restore_app);
+    }
     if (r < 0) return r;
     op_progress(op, "%s: writing its files", snap->app);
     return op_propose(op, ORLOP__ENTRY__WHAT_SWAP_BEGIN, &begin, restore_app);
@@ -280,6 +288,7 @@ static int restore_next_app(struct operation *op) {
     x->snapshot = backup_printf(&op->arena, "%s-restore-%" PRIu64,
                                 tenant_bare(x->base.fetch.app->status->app), b->info.number);
     x->swap_id = 0;
+    x->quota_polls = 0;
     x->fetched = false;
     x->listed = NULL;
     op->on_error = record_failure_and_continue;
@@ -390,6 +399,7 @@ static int test_planned_restore(struct operation *op, op_step *next) {
     const Orlop__BackupRestoreRequest *q = backup_of(op)->input;
     x->base.test = (struct restore_test){.nodes = x->plan.plan.nodes,
                                          .n_nodes = x->plan.plan.n_nodes,
+                                         .over_quota = x->plan.over_quota,
                                          .overwrites = q->force,
                                          .frees_space = q->force};
     return restore_test_run(&x->base, next);

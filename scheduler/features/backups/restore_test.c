@@ -114,6 +114,13 @@ static int on_download_failed(struct operation *op) {
     return test_on_leader(op);
 }
 
+static int check_quota(struct operation *op) {
+    const struct restore_test *t = test_of(op);
+    if (t->resumed) return restore_plan_check_quota(&op->sched->state, current_app(op), &op->err);
+    op->err = t->over_quota[t->app];
+    return op->err.code;
+}
+
 static int test_current_upload(struct operation *op) {
     struct backup_op *b = backup_of(op);
     const struct restore_test *t = test_of(op);
@@ -126,7 +133,9 @@ static int test_current_upload(struct operation *op) {
     /* The plan has warned of such an app, so the user has accepted a restore without it. */
     if (!app->n_uploads && b->dry_run)
         return err_say(&op->err, -ENOENT, "the backup has no data of this app");
-    if (t->upload == app->n_uploads) return test_next_app(op);
+    /* A real restore goes on, because the quota can be raised only in the restored state. */
+    if (t->upload == app->n_uploads)
+        return b->dry_run && check_quota(op) < 0 ? op->err.code : test_next_app(op);
 
     const char *node = destination_of(t, app->uploads[t->upload]);
     b->request.need_empty_binds = !t->overwrites;

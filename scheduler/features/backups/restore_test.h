@@ -10,9 +10,10 @@ struct restore_test {
     /* Inputs */
     Orlop__KeyValue *const *nodes; /* maps the backup's nodes to this cluster's */
     size_t n_nodes;
-    bool resumed;     /* only the apps that still wait for their data */
-    bool overwrites;  /* host paths may have data */
-    bool frees_space; /* each app replaces data that the nodes have now */
+    const struct err *over_quota; /* from the plan; NULL if `resumed` */
+    bool resumed;                 /* only the apps that still wait for their data */
+    bool overwrites;              /* host paths may have data */
+    bool frees_space;             /* each app replaces data that the nodes have now */
 
     /* Private */
     size_t app, upload; /* the current ones, in the catalog */

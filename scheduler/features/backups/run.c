@@ -27,10 +27,11 @@ struct backup_run {
     Orlop__BackupRecord *record;
     Orlop__BackupCatalog catalog;
     Orlop__BackupInfo info;
-    Orlop__BackupRecord found; /* only the notes field is used */
-    struct map visited;        /* names of apps, and digests of images */
-    struct data_list data;     /* the inventory, once the deployed apps are saved */
-    struct err failure;        /* the first failure */
+    Orlop__BackupRecord found;                 /* only the notes field is used */
+    const Orlop__BackupDataSnapshots *parents; /* NULL: the agent did not list them */
+    struct map visited;                        /* names of apps, and digests of images */
+    struct data_list data;                     /* the inventory, once the deployed apps are saved */
+    struct err failure;                        /* the first failure */
     uint64_t added_bytes;
     bool needs_previous, has_previous, verify_started, verified;
 
@@ -225,6 +226,17 @@ static int app_saved(struct operation *op) {
     return op_delay(op, 0, run_next_backup_step);
 }
 
+static Orlop__BackupParent *find_parent(struct backup_run *x, const char *node) {
+    Orlop__BackupParent *parent =
+        x->parents ? pb_list_new(&x->op.base.arena, &orlop__backup_parent__descriptor) : NULL;
+    for (size_t i = 0; parent && i < x->parents->n_snapshots; i++) {
+        const Orlop__BackupDataSnapshot *m = x->parents->snapshots[i];
+        if (str_eq(m->app, x->app->status->app) && str_eq(m->node, node))
+            parent->restic_id = m->restic_id;
+    }
+    return parent;
+}
+
 static int upload_next(struct operation *op) {
     struct backup_op *b = backup_of(op);
     struct backup_run *x = run_of(op);
@@ -239,6 +251,7 @@ static int upload_next(struct operation *op) {
     for (size_t i = 0; i < u->n_parts; i++) bytes += u->parts[i]->bytes;
     x->app->status->bytes += bytes;
     b->request.app = x->app->status->app;
+    b->request.parent = find_parent(x, u->node);
     b->info = x->info;
     op_progress(op, "%s: backing up %s from %s", b->request.app, backup_format_size(bytes, size),
                 u->node);
@@ -443,6 +456,7 @@ static int run_next_backup_step(struct operation *op) {
 
 /* A failed attempt may have left locks. */
 static int repository_opened(struct operation *op) {
+    run_of(op)->parents = backup_of(op)->response->data;
     if (run_of(op)->record->failures <= 1) return run_next_backup_step(op);
     op_progress(op, "removing stale locks");
     return op_remove_stale_locks(op, run_next_backup_step);

@@ -15,6 +15,7 @@
 #include "scheduler/state/admission/only_copy.h"
 #include "scheduler/state/data/data_list.h"
 #include "scheduler/state/data/locality.h"
+#include "scheduler/state/policy.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_place.h"
 #include "scheduler/state/state_codec.h"
@@ -497,6 +498,32 @@ static int warn_of_discarded_data(struct restore_plan *p, const struct state *re
     return r;
 }
 
+int restore_plan_check_quota(const struct state *s, const Orlop__BackupApp *app, struct err *why) {
+    const struct tenant_id owner = tenant_of(app->status->app);
+    const Orlop__Tenant *tenant = owner.set ? state_tenant(s, owner.name) : NULL;
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < app->n_uploads; i++)
+        for (size_t k = 0; k < app->uploads[i]->n_parts; k++)
+            bytes += app->uploads[i]->parts[k]->bytes + app->uploads[i]->parts[k]->listing_bytes;
+    if (!tenant || !tenant->disk_bytes || bytes <= tenant->disk_bytes) return 0;
+
+    return err_say(why, -EDQUOT,
+                   "its %" PRIu64 " MiB exceed the disk quota of tenant %s; once the cluster state "
+                   "is restored, raise that with `orlop tenant update`, and repeat the restore",
+                   (bytes >> 20) + 1, tenant->name);
+}
+
+static void warn_of_quotas(struct restore_plan *p, const struct state *restored) {
+    const Orlop__BackupCatalog *c = p->catalog;
+    struct err *results = arena_alloc(p->arena, (c->n_apps + 1) * sizeof *results);
+    for (size_t i = 0; results && i < c->n_apps; i++) {
+        results[i] = (struct err){0};
+        if (restore_plan_check_quota(restored, c->apps[i], &results[i]) < 0)
+            ADD_LINE(p, warnings, "%s will wait: %s", c->apps[i]->status->app, results[i].text);
+    }
+    p->over_quota = results;
+}
+
 static int check_new_state(struct restore_plan *p, struct err *why) {
     auto_free struct state *s = mem_zalloc(sizeof *s);
     void *value;
@@ -511,6 +538,7 @@ static int check_new_state(struct restore_plan *p, struct err *why) {
         for (size_t k = 0; k < a->spec->app->n_services; k++)
             warn_if_unplaceable(p, a, &a->spec->services[k]);
     }
+    if (!r) warn_of_quotas(p, s);
     state_fini(s);
     return r;
 }

@@ -21,10 +21,15 @@ struct restore_plan {
     Orlop__Snapshot *state;
     ProtobufCBinaryData packed;          /* the same */
     Orlop__BackupRepository *repository; /* with the nodes' key */
+    const struct err *over_quota;        /* for each app of the catalog: restore_plan_check_quota */
 };
 
 /* SAVED is the backup's packed Snapshot. */
 must_use int restore_plan_make(struct restore_plan *p, ProtobufCBinaryData saved, struct err *why);
+
+/* -EDQUOT if APP's data, which a restore passes through a snapshot, exceeds the disk quota that its tenant has in S. */
+must_use int restore_plan_check_quota(const struct state *s, const Orlop__BackupApp *app,
+                                      struct err *why);
 
 /* The value of KEY among the N PAIRS, or NULL. */
 char *restore_plan_lookup_value(Orlop__KeyValue *const *pairs, size_t n, const char *key);

@@ -1,0 +1,52 @@
+#!/bin/bash
+# Backups of several apps: each upload is told its parent snapshot, and a dry run knows the tenants' quotas.
+# shellcheck source=tests/lib/node.sh
+. "$(dirname "$0")/../../lib/node.sh"
+# shellcheck source=tests/lib/backup.sh
+. "$test_root/tests/lib/backup.sh"
+exec </dev/null
+restic_intercept "${ORLOP_TEST_RESTIC:-restic}"
+node_start >/dev/null
+backup_local "$test_dir/repository"
+guest() { orlop --tenant acme -p guest "$@"; }
+restore() { orlop restore --cluster "$@" "${repository[@]}"; }
+newest_snapshot() { plain_restic snapshots --no-lock --json --tag "app=$1" | jq -r 'last.id'; }
+
+notes_up
+notes_write saved
+expect_code 0 orlop tenant create acme --isolation container
+expect_code 0 guest -f - up <<<'{volumes: {data: {}},
+    services: {app: {image: busybox, command: [sleep, inf], stop_signal: SIGKILL, volumes: ["data:/data"]}}}'
+expect_code 0 guest exec -T app dd if=/dev/urandom of=/data/file bs=1M count=3
+expect_code 0 orlop backup setup --schedule "$never" "${repository[@]}"
+
+case_restic_does_not_search_for_parents() {
+    echo "echo \"\$*\" >>$test_dir/commands" >"$test_dir/hook"
+    expect_code 0 orlop backup run
+    expect "first uploads" 2 "$(grep -c '^backup.* --force .*app=' "$test_dir/commands")"
+
+    local parent
+    parent=$(newest_snapshot notes)
+    : >"$test_dir/commands"
+    expect_code 0 orlop backup run
+    expect_output 0 "parent=$parent .*app=notes" cat "$test_dir/commands"
+    expect "uploads with a parent" 2 "$(grep -c '^backup.* --parent=' "$test_dir/commands")"
+    expect "listings" 2 "$(grep -c '^snapshots' "$test_dir/commands")"
+    rm "$test_dir/hook"
+}
+
+case_dry_run_knows_the_quota() {
+    expect_code 0 orlop tenant update acme --disk 2m
+    expect_code 0 orlop backup run
+    expect_output 1 'acme@guest cannot be restored: .* exceed the disk quota of tenant acme' restore --force --dry-run
+    expect_output 1 'acme@guest is not restored: .*quota' restore --force --yes
+    expect "the other app's data" saved "$(notes_read)"
+    expect_output 1 'exceed the disk quota of tenant acme' restore --dry-run
+
+    expect_code 0 orlop tenant update acme --disk 0
+    expect_code 0 restore --dry-run
+    expect_code 0 restore
+    eventually '^3145728$' guest exec -T app stat -c %s /data/file
+}
+
+run_cases "$@"
