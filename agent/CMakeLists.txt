@@ -73,7 +73,7 @@ target_sources(orlop_agent PRIVATE traffic/log_writer.c traffic/request_pipe.c t
 target_sources(orlop_agent_core PRIVATE traffic/meters.c traffic/request_line.c traffic/request_log.c traffic/weights.c)
 
 target_sources(orlop_agent PRIVATE snapshot/capture.c snapshot/restore.c snapshot/dirs.c snapshot/snapshots.c snapshot/quiesce.c snapshot/swap.c
-  snapshot/gc.c snapshot/staged_checksum.c)
+  snapshot/gc.c snapshot/own_disk.c snapshot/staged_checksum.c)
 target_sources(orlop_agent PRIVATE prepare/memory.c prepare/memory_container.c snapshot/memory.c snapshot/memory_container.c
   snapshot/memory_cache.c snapshot/memory_vm.c)
 target_sources(orlop_agent PRIVATE snapshot/stream_pipe.c snapshot/transfer.c snapshot/upload.c

@@ -18,6 +18,7 @@
 #include "proto/base/map.h"
 #include "proto/base/mem.h"
 #include "proto/model/tenant.h"
+#include "runtime/snapshot/snapstore.h"
 
 #define RECORDS "volume-ids"
 #define SUFFIX ".id"            /* tells records from their temporary files */
@@ -121,13 +122,13 @@ static bool copy_is_arriving(const char *name, int volume) {
 
 /* --- directories and records ----------------------------------------------------------------- */
 
-/* A new ext4 file system has `lost+found`. */
+/* A new ext4 file system has `lost+found`, and a restore onto it has its work directory there. */
 static bool directory_has_files(int volume) {
     auto_fd int data = openat(volume, "_data", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     DIR *d = data < 0 ? NULL : fd_entries(data);
     bool has_files = false;
     for (const struct dirent *e; !has_files && (e = fd_next_entry(d));)
-        has_files = !str_eq(e->d_name, "lost+found");
+        has_files = !str_eq(e->d_name, "lost+found") && !snapstore_is_temp_name(e->d_name);
     if (d) closedir(d);
     return has_files;
 }

@@ -18,6 +18,7 @@ struct restore_dir {
         present; /* the files to replace: a volume's directory (may not exist), or snapdir_latest_replica_part_path */
     uint64_t disk_bytes; /* the tenant's quota according to local tasks; 0: unknown */
     bool of_clone;       /* a container's root gets a new machine-id */
+    bool on_own_disk;    /* see own_disk.h */
     bool last_of_tree;   /* no later target needs the same tree */
 };
 

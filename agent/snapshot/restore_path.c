@@ -145,6 +145,11 @@ static int read_host_path(const char *fill_dir, char **ret) {
     return r == 0 && **ret != '/' ? -EBADMSG : r;
 }
 
+bool restore_path_has_host_path(const char *fill_dir) {
+    auto_free char *path = NULL;
+    return read_host_path(fill_dir, &path) == 0;
+}
+
 static int resolve_restore_target(const struct restore_dir *f, struct path_target *t) {
     const char *subpath = f->what->subpath;
     int r = is_bind_mount_restore(f) ? read_host_path(f->dir, &t->root) : 0;

@@ -20,6 +20,8 @@ bool restore_path_is_deferred(const struct restore_dir *f);
 must_use int restore_path_swap(const struct restore_dir *f, const struct snapstore *store,
                                struct err *err);
 must_use int restore_path_undo(const struct restore_dir *f, struct err *err);
+/* Whether the staging directory FILL_DIR is that of a host path. Any thread. */
+bool restore_path_has_host_path(const char *fill_dir);
 /* Deletes the work directories that the swap in SWAP_DIR has beside or in bind mounts. */
 must_use int restore_path_remove_host_work_dirs(const char *swap_dir);
 

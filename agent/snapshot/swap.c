@@ -3,13 +3,12 @@
 
 #include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "agent/core/pending_call.h"
 #include "agent/prepare/volume_identity.h"
+#include "agent/snapshot/own_disk.h"
 #include "agent/snapshot/restore_path.h"
 #include "proto/base/fd.h"
 #include "proto/base/log.h"
@@ -51,27 +50,10 @@ static int check_subpath(const Orlop__SwapFill *f, const struct snapstore *store
     return snapstore_check_path_exists(store, &id, f->subpath, err);
 }
 
-static bool is_mount_point(const char *path) {
-    struct statx sx;
-    return statx(AT_FDCWD, path, 0, 0, &sx) == 0 && sx.stx_attributes & STATX_ATTR_MOUNT_ROOT;
-}
-
-/* No rename can bring files onto that disk, and one of the volume's directory would take the mount along. */
-static int check_no_mount_on_volume(const struct restore_dir *f, struct err *err) {
-    char data[SNAPDIR_PATH_MAX + 8];
-    if (f->what->place->kind != ORLOP__SNAP_PLACE__KIND__VOLUME) return 0;
-
-    snprintf(data, sizeof data, "%s/_data", f->present);
-    if (!is_mount_point(f->present) && !is_mount_point(data)) return 0;
-    return err_say(
-        err, -EXDEV,
-        "cannot replace volume %.64s, because a disk is mounted on it: mount the disk on "
-        "the directory of all volumes instead, or fetch the files from an `orlop clone`",
-        tenant_bare(f->what->place->volume));
-}
-
 static int stage(const struct restore_dir *f, const struct snapstore *store, struct err *err) {
-    const int r = check_no_mount_on_volume(f, err);
+    if (f->on_own_disk) return own_disk_stage(f, store, err);
+
+    const int r = own_disk_check_none(f, err);
     if (r < 0) return r;
     return restore_is_path(f->what) ? restore_path_stage(f, store, err)
                                     : restore_dir_stage(f, store, err);
@@ -83,16 +65,23 @@ static int run_swap_step(Orlop__NodeSwapRequest__Step step, const struct restore
     if (step == ORLOP__NODE_SWAP_REQUEST__STEP__CHECK) return check_subpath(f->what, store, err);
     if (step == ORLOP__NODE_SWAP_REQUEST__STEP__VERIFY) return restore_dir_verify(f, store, err);
     if (step == ORLOP__NODE_SWAP_REQUEST__STEP__STAGE) return stage(f, store, err);
+    if (f->on_own_disk)
+        return step == ORLOP__NODE_SWAP_REQUEST__STEP__SWAP ? own_disk_swap(f, store, err)
+                                                            : own_disk_undo(f, err);
     if (step == ORLOP__NODE_SWAP_REQUEST__STEP__SWAP)
         return is_path ? restore_path_swap(f, store, err) : restore_dir_swap(f, err);
     return is_path ? restore_path_undo(f, err) : restore_dir_undo(f, err);
+}
+
+static bool may_write_files_in_swap_step(const struct restore_dir *f) {
+    return f->on_own_disk || restore_path_is_deferred(f);
 }
 
 static bool is_last_use_of_tree(const struct swap_job *j, size_t fill) {
     const Orlop__NodeSwapRequest *q = j->request;
     for (size_t i = 0; i < fill; i++)
         if (str_eq(q->fills[i]->tree, q->fills[fill]->tree) &&
-            restore_path_is_deferred(&j->fills[i]))
+            may_write_files_in_swap_step(&j->fills[i]))
             return false;
     for (size_t i = fill + 1; i < q->n_fills; i++)
         if (str_eq(q->fills[i]->tree, q->fills[fill]->tree) &&
@@ -247,6 +236,7 @@ static int resolve_restore_target(struct swap_job *j, const Orlop__SwapFill *wha
                               ? snapdir_volume_path(&c->paths, what->place->volume, buf)
                               : find_container_files(j, what, buf);
     if (present) ret->present = core_require_alloc(arena_strdup(&j->arena, present));
+    ret->on_own_disk = own_disk_is_used(ret, q);
     if (q->only_new && !what->was_here && what->place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME)
         return check_volume_is_new(j->part, what->place->volume, present, err);
     return 0;
@@ -275,7 +265,7 @@ static int read_swap_request(struct swap_job *j, const uint8_t *body, size_t len
 static bool step_only_renames(const struct swap_job *j) {
     if (j->request->step == ORLOP__NODE_SWAP_REQUEST__STEP__SWAP)
         for (size_t i = 0; i < j->request->n_fills; i++)
-            if (restore_path_is_deferred(&j->fills[i])) return false;
+            if (may_write_files_in_swap_step(&j->fills[i])) return false;
     return step_modifies_live_data(j->request);
 }
 

@@ -4,13 +4,13 @@
 . "$(dirname "$0")/../../lib/node.sh"
 cd "$test_dir" || exit 1
 volumes=$ORLOP_STATE_DIR/volumes
-test_cleanup() { umount -q "$volumes/shop_data/_data" "$volumes" 2>/dev/null; }
+test_cleanup() { umount -q "$volumes/shop_data/_data" "$volumes/shop_data" "$volumes" 2>/dev/null; }
 cat >compose.yaml <<'YAML'
 name: shop
 services:
   db:
     image: busybox
-    command: [sh, -c, "test -e /data/word || echo initialized >/data/word; exec sleep 1d"]
+    command: [sh, -c, "test -e /data/word || echo initialized >/data/word; test ! -e /data/crash && exec sleep 1d"]
     stop_signal: SIGKILL
     restart: always
     volumes: ["data:/data"]
@@ -134,14 +134,34 @@ case_that_disk_fills_up() {
     eventually '^0$' eval 'problems | grep -c volume.disk'
 }
 
-case_disk_on_one_volume_is_not_replaced() {
-    while_off eval "mount -t tmpfs disk $volumes/shop_data/_data && echo mounted >$volumes/shop_data/_data/word"
+own_disk_is_restored() { # MOUNT-POINT
+    local data=$volumes/shop_data/_data
+    while_off eval "mount -t tmpfs disk $1 && mkdir -p $data && echo mounted | tee $data/word >$data/other"
     expect_word mounted
-    expect_output 1 'a disk is mounted on it' orlop restore --from saved
-    expect_output 1 'a disk is mounted on it' orlop restore shop db --from saved --path /data/word
-    expect_word mounted
-    while_off umount "$volumes/shop_data/_data"
+    expect_code 0 orlop restore shop db --from saved --path /data/word
+    expect_word precious
+    put changed
+    expect_code 0 orlop restore --from saved
+    expect_word precious
+    eventually '^word$' eval "ls -A $data | xargs"
+    expect_code 0 mountpoint -q "$1"
+
+    touch "$data/crash"
+    expect_code 0 orlop snapshot create --name broken
+    while_off eval "umount $1 && mount -t tmpfs replacement $1"
+    expect_missing
+    expect_code 6 orlop restore --from broken
+    expect_output 6 "volume shop_data is missing" orlop restore --undo --wait-timeout 1
+    expect_missing
+    expect_code 0 orlop restore --accept
+    expect_code 0 orlop snapshot rm broken
+    expect_code 0 orlop restore --from saved
+    expect_word precious
+    eventually '^0$' eval "find $volumes/shop_data -name '.orlop-restore-*' | wc -l"
+    while_off eval "umount $1 && touch $data"
 }
+case_disk_on_the_data_of_one_volume() { own_disk_is_restored "$volumes/shop_data/_data"; }
+case_disk_on_one_volume() { own_disk_is_restored "$volumes/shop_data"; }
 
 case_down_forgets_a_missing_volume() {
     while_off rm -r "$volumes/shop_data"
