@@ -29,6 +29,7 @@ services:
     read_only: true
     cap_drop: [ALL]
     mem_limit: 200m
+    oom_score_adj: 123
     tmpfs: [/tmp]
     volumes: ["data:/with blank", "\${MORE:-/anonymous}"]
     configs: [{source: c, target: /config}]
