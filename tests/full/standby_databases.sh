@@ -171,7 +171,9 @@ scenario_copy() {
     await_writes "m$second"
 }
 # The standby loses power once it has received a difference, and is applying it. When it returns, it has the only copy.
-# It no longer knows that copy's age, so the failover needs a command.
+# Once the leader has heard of the reboot, that copy's age is unknown, and the failover needs a command. If `after` has passed
+# before that, it is automatic.
+fail_over_unless_done() { [ "$(primary_of "$1")" = "$second" ] || o -p "$1" failover --yes db; }
 scenario_standby_crash() {
     local agent
     agent=$(as "$second" holder agent)
@@ -180,7 +182,7 @@ scenario_standby_crash() {
     break_machine "$primary"
     repair_machine "$second"
     eventually "^m$primary .* down " o node ls
-    for db in "${databases[@]}"; do wait_until 120 o -p "$db" failover --yes db || fail_with_status "$db does not fail over"; done
+    for db in "${databases[@]}"; do wait_until 120 fail_over_unless_done "$db" || fail_with_status "$db does not fail over"; done
     await_writes "m$second"
 }
 scenario_leader_change() {
