@@ -125,6 +125,10 @@ static const struct gate {
     [GATED_DISPOSABLE] = {.name = "`x-orlop.disposable`",
                           .schedulers = RULES_CACHES,
                           .in_service = is_disposable},
+    [GATED_COMMIT_STATUS] = {.name = "commit statuses", .schedulers = RULES_COMMIT_STATUS},
+    [GATED_OWN_ROUTES] = {.name = "--api-host and --webhook-host",
+                          .schedulers = RULES_OWN_ROUTES,
+                          .nodes = RULES_OWN_ROUTES},
 };
 
 uint32_t gated_scheduler_version(enum gated_setting setting) {

@@ -93,6 +93,8 @@ enum {
     RULES_SHARED_BACKUPS = 10, /* backups include volumes that several apps use */
     RULES_DIFFERENCES = 10,    /* nodes read CaptureRequest.as_patches, and verify staged copies */
     RULES_LARGER_LIMITS = 10,  /* more snapshots, routes, sources, secrets, tokens and networks */
+    RULES_COMMIT_STATUS = 10,  /* SourceSettings.status_provider and its token */
+    RULES_OWN_ROUTES = 10,     /* Routing.api_host and webhook_host */
 
     RULES_NEWEST = 10,
 };
