@@ -175,6 +175,18 @@ void image_warn_missing_platforms(const char *name, const Orlop__ImageInfo *m, c
                        m->os, m->arch, done, m->platforms);
 }
 
+static bool has_met_outage;
+
+/* The codes of runtime/fetch/http.h and registry_error.h for a server error, a rate limit and a network failure. */
+static bool is_outage(int code) {
+    return code == -EIO || code == -EDQUOT || code == -EHOSTUNREACH || code == -ECONNREFUSED ||
+           code == -ETIMEDOUT || code == -ECONNRESET;
+}
+
+bool image_pull_has_met_outage(void) {
+    return has_met_outage;
+}
+
 int image_pull_run(struct client *c, const struct image_pull *what, struct arena *a,
                    const Orlop__ImageInfo **ret, bool *ret_fresh) {
     static struct pull p; /* too large for the stack */
@@ -189,6 +201,7 @@ int image_pull_run(struct client *c, const struct image_pull *what, struct arena
     int r = run_pull_or_push(c, &p, login, &err);
     show_progress(&p, true);
     progress_end(&p.progress);
+    has_met_outage |= is_outage(r);
     if (r < 0)
         return cli_fail(exit_code_for_error(c, r), "%s: %s", what->name,
                         *err.text ? err.text : err_text(r));

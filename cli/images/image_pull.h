@@ -34,5 +34,7 @@ void image_warn_missing_platforms(const char *name, const Orlop__ImageInfo *m, c
 /* Returns 0 with the image in A, or an exit code after printing the error. *RET_FRESH: the image is new here. */
 must_use int image_pull_run(struct client *c, const struct image_pull *p, struct arena *a,
                             const Orlop__ImageInfo **ret, bool *ret_fresh);
+/* Whether a pull of this process, also of a base image, has failed for a reason that may pass by itself. */
+bool image_pull_has_met_outage(void);
 
 #endif

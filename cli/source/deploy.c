@@ -14,6 +14,7 @@
 #include "cli/client/open.h"
 #include "cli/compose/pre_start.h"
 #include "cli/core/project.h"
+#include "cli/images/image_pull.h"
 #include "cli/operations/up/up.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
@@ -23,6 +24,7 @@ struct outcome {
     uint64_t revision;
     bool changed;
     bool temporary; /* the failure is not caused by the commit */
+    bool outage;    /* its cause is a registry that is unavailable */
 };
 
 struct pipeline_run {
@@ -118,10 +120,11 @@ static int deploy_project(struct cli *cli, const struct pipeline_run *run,
     if (!r) r = app_images_pull_or_build(&up.images, app, &a);
     if (r) {
         run->outcome->temporary = r == EXIT_NOT_RUNNING || up.busy;
+        run->outcome->outage = image_pull_has_met_outage();
         return r;
     }
     r = up_write(c, &up, &(struct args){0}, app, &all, &keep, &a);
-    *run->outcome = (struct outcome){up.revision, up.changed, r == EXIT_NOT_RUNNING || up.busy};
+    *run->outcome = (struct outcome){up.revision, up.changed, r == EXIT_NOT_RUNNING || up.busy, false};
     return r;
 }
 
@@ -189,6 +192,7 @@ int deploy_checkout(struct source_worker *w, Orlop__SourceRun *run, struct err *
                                                ? "the deployment was killed, perhaps for its memory"
                                                : "the deployment has crashed"))
             : worker_find_error_in_log(w, causes);
+    if (outcome.outage) return err_say(err, -EREMOTEIO, "%s", run->error);
     return outcome.temporary || r == JAIL_SETUP_FAILED ? err_say(err, -EAGAIN, "%s", run->error)
                                                        : 0;
 }

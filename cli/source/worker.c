@@ -109,6 +109,7 @@ static int deploy(struct source_worker *w, Orlop__SourceResult *result, struct e
     str_make_printable(log, "\n\t");
     run->log = need(arena_strdup(&w->arena, log));
     result->run = run;
+    result->outage = r == -EREMOTEIO;
     return unusable ? 0 : r;
 }
 

@@ -41,7 +41,8 @@ int decrypt_via_worker(const char *data, size_t len, const char *input_type,
                        const char *output_type, char **ret, size_t *ret_len, struct err *err);
 bool decrypt_serve_request(struct source_worker *w, int channel);
 
-/* deploy.c. Sets RUN's result, revision and error. A negative errno: another attempt may succeed. */
+/* deploy.c. Sets RUN's result, revision and error. A negative errno: another attempt may succeed;
+ * -EREMOTEIO: a registry is unavailable. */
 must_use int deploy_checkout(struct source_worker *w, Orlop__SourceRun *run, struct err *err);
 
 #endif

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* APP_STATUS: responds immediately, or waits until the app's status changes. */
+#include "status.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -244,6 +246,15 @@ static void respond_with_status(struct sched *s, struct bus_stream *stream, char
     else
         describe_fail(&l.d, stream);
     app_status_fini(&l);
+}
+
+int app_status_read(struct sched *s, const char *app, app_status_reader read, void *ctx) {
+    struct app_status l;
+    const bool computed = compute_status(&l, s, (char *) (uintptr_t) app, false,
+                                         (struct status_options){.without_values = true});
+    if (computed) read(ctx, &l.m);
+    app_status_fini(&l);
+    return computed ? 0 : -ENOMEM;
 }
 
 /* --- long polling ---------------------------------------------------------------------------- */

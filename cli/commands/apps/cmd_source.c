@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "cli/client/dashboard.h"
 #include "cli/client/open.h"
@@ -9,18 +10,21 @@
 #include "cli/commands/subcommand.h"
 #include "cli/core/duration.h"
 #include "cli/core/local_node.h"
+#include "cli/operations/up/deploy.h"
 #include "cli/output/render.h"
+#include "proto/base/clock.h"
 #include "proto/validate/source_settings.h"
 #include "source_commands.h"
 
 static const struct usage ls_usage = {
     .line = "source ls [OPTIONS]",
     .summary = "List the Git sources, their last successful poll, and the commit that each has\n"
-               "deployed last. 'orlop status' tells whether that release runs."};
+               "deployed last. 'current' means that this commit's release is accepted and serves."};
 static const struct usage sync_usage = {
     .line = "source sync [OPTIONS] APP",
-    .summary = "Poll now, and wait until a new commit is written or rejected, as 'up -d' does.",
-    .examples = "orlop source sync shop\n"
+    .summary = "Poll now, and wait until a new commit is written or rejected, as 'up -d' does.\n"
+               "With --wait, also wait until its release is accepted and serves.",
+    .examples = "orlop source sync shop --wait\n"
                 "orlop source sync shop --approve \"$(git rev-parse HEAD)\"",
     .min = 1,
     .max = 1};
@@ -64,12 +68,20 @@ int source_open_client(struct cli *cli, struct client **ret) {
 
 /* --- sync, logs ------------------------------------------------------------------------------ */
 
+static int report_failure(Orlop__SourceInfo *m) {
+    char stamp[DURATION_STAMP_MAX];
+    (void) cli_fail(EXIT_FAILED, "the source of %s has failed: %s", render_printable(m->app),
+                    render_printable(m->detail));
+    if (m->retry_unix_ms)
+        render_message("It tries again at %.19sZ.",
+                       duration_stamp(m->retry_unix_ms * 1000000, stamp));
+    return EXIT_FAILED;
+}
+
 static int report_sync(Orlop__SourceInfo *m) {
     const char *app = render_printable(m->app);
     const Orlop__SourceRun *last = m->last;
-    if (str_eq(m->state, "failed") || !last || !last->commit)
-        return cli_fail(EXIT_FAILED, "the source of %s has failed: %s", app,
-                        render_printable(m->detail));
+    if (str_eq(m->state, "failed") || !last || !last->commit) return report_failure(m);
     const char *id = render_printable(last->commit->id);
     const bool rejected = str_eq(m->state, "rejected");
     str_make_printable(last->log, "\n\t");
@@ -107,14 +119,49 @@ int source_sync_and_report(struct client *c, const Orlop__SourceSyncRequest *q) 
     return r ? r : report_sync(response);
 }
 
+/* Follows the rollout of the commit that M reports, as `up --wait` does. */
+static int wait_for_release(struct client *c, Orlop__SourceInfo *m, uint32_t timeout_s) {
+    const char *id = m->last->commit->id;
+    if (str_eq(m->state, "changed"))
+        return cli_fail(EXIT_DEPLOYMENT, "%s is not as commit %.7s defines it: %s", m->app, id,
+                        render_printable(m->detail));
+
+    const int r = deploy_follow(c, &(struct deploy){.app = m->app,
+                                                    .timeout_s = timeout_s,
+                                                    .updates = true,
+                                                    .starts = true,
+                                                    .revision = m->last->revision});
+    if (r) return r;
+    if (str_eq(m->state, "rollout-failed"))
+        return cli_fail(EXIT_DEPLOYMENT, "commit %.7s of %s does not serve: %s", id, m->app,
+                        render_printable(m->detail));
+    printf("%s: commit %.7s serves\n", m->app, id);
+    return EXIT_OK;
+}
+
+static int sync_and_wait(struct client *c, const Orlop__SourceSyncRequest *q) {
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    Orlop__SourceInfo *response;
+    const int64_t start_ms = clock_mono_ms();
+    int r = client_call(c, ORLOP__SOURCE_METHOD__SOURCE_SYNC, q, &a, &response);
+    if (!r) r = report_sync(response);
+    if (r) return r;
+    fflush(stdout);
+
+    /* The timeout covers both steps. 0 would mean that there is none. */
+    const int64_t left_s = q->timeout_seconds - (clock_mono_ms() - start_ms) / 1000;
+    return wait_for_release(c, response, q->timeout_seconds ? (uint32_t) MAX(left_s, 1) : 0);
+}
+
 static int source_sync(struct cli *cli, int argc, char **argv) {
     Orlop__SourceSyncRequest q = ORLOP__SOURCE_SYNC_REQUEST__INIT;
-    bool redeploy = false;
+    bool redeploy = false, wait = false;
     const struct opt opts[] = {
         {0, "redeploy", NULL, OPT_FLAG, &redeploy,
          "even if the commit was deployed or rejected before"},
         {0, "approve", "COMMIT", OPT_TEXT, &q.approve,
          "give the app all the access that this commit asks for"},
+        {0, "wait", NULL, OPT_FLAG, &wait, "wait until the commit's release serves, or has failed"},
         {0, "wait-timeout", "TIME", OPT_SECONDS, &q.timeout_seconds, "maximum time to wait"},
         {0}};
     auto_args struct args args = {0};
@@ -124,7 +171,8 @@ static int source_sync(struct cli *cli, int argc, char **argv) {
     q.app = args.operands[0];
     q.redeploy = redeploy;
     r = source_open_client(cli, &c);
-    return r ? r : source_sync_and_report(c, &q);
+    if (r) return r;
+    return wait ? sync_and_wait(c, &q) : source_sync_and_report(c, &q);
 }
 
 static void print_commit_deploy_log(Orlop__SourceRun *m) {

@@ -46,12 +46,12 @@ static void source_list(struct sched *s, struct bus_stream *stream, const Protob
     const Orlop__StoredSource *m;
     auto_free struct {
         Orlop__SourceInfo info;
-        Orlop__SourceRun last;
+        struct source_info_storage storage;
     } *rows = mem_array(map_len(&s->state.sources) + 1, sizeof *rows);
     list.sources = infos;
     for (size_t i = 0, n = 0; rows && infos && (m = rows_next(&s->state.sources, &i)); n++) {
         if (*app && !str_eq(app, m->settings->app)) continue;
-        poller_describe(s, m, &rows[n].last, &rows[n].info);
+        poller_describe(s, m, &rows[n].storage, &rows[n].info);
         infos[list.n_sources++] = &rows[n].info;
     }
     LIST_TRUNCATE(&list, sources, LIST_FIRST);
@@ -184,14 +184,13 @@ static void handle_source_webhook(struct sched *s, struct bus_stream *stream,
 
 static void report_source_problems(struct sched *s, const struct problem_sink *to,
                                    const Orlop__StoredSource *m) {
-    Orlop__SourceInfo info;
-    Orlop__SourceRun last;
+    const struct poller_jobs jobs = poller_jobs_of(s, m);
+    const char *state = jobs.state ? jobs.state : "";
     struct finding f = {.app = m->settings->app};
-    poller_describe(s, m, &last, &info);
-    if (str_eq(info.state, "failed") || (str_eq(info.state, "deploying") && *info.detail)) {
+    if (str_eq(state, "failed") || (str_eq(state, "deploying") && *jobs.detail)) {
         f.kind = PROBLEM_SOURCE_FAILED;
-        problem_report(to, f, "app %s gets no new commits: %s", f.app, info.detail);
-    } else if (str_eq(info.state, "stale")) {
+        problem_report(to, f, "app %s gets no new commits: %s", f.app, jobs.detail);
+    } else if (str_eq(state, "stale")) {
         f.kind = PROBLEM_SOURCE_STALE;
         problem_report(to, f, "app %s gets no new commits: its source is waiting for others",
                        f.app);

@@ -5,14 +5,15 @@
 #include <stdio.h>
 #include <sys/param.h>
 
+#include "commit_release.h"
 #include "job.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "proto/model/revision.h"
 #include "proto/platform/os.h"
 #include "proto/validate/source_settings.h"
+#include "retry_policy.h"
 #include "scheduler/features/descriptors.h"
 #include "scheduler/features/images/distribute.h"
 #include "scheduler/state/release/app_history.h"
@@ -26,7 +27,7 @@ enum {
     SYNCS_MAX = 16,         /* waiting clients of one source */
     TRIGGER_PAUSE_MS = 250, /* between the polls of a source, however many webhooks arrive */
     STALE_MIN_MS = 5 * 60 * 1000,
-    RETRY_MS = 15 * 60 * 1000, /* then a commit that keeps failing is rejected */
+    RETRY_MS = 15 * 60 * 1000, /* then a commit that keeps failing is rejected, except in an outage */
     ID_MAX = 65,
     REF_MAX = 256,
 };
@@ -58,6 +59,8 @@ struct watch {
     bool triggered, orphaned; /* ORPHANED: only the callback of a proposal still refers to it */
     int64_t due_ms, started_ms, ended_ms, checked_ms;
     int64_t failing_ms; /* since when deployments of HEAD have failed; 0: none has */
+    int64_t retry_ms;   /* when such a deployment may be repeated */
+    unsigned poll_failures, deploy_failures; /* consecutive ones */
     char head[ID_MAX], full_ref[REF_MAX], error[ERR_TEXT_MAX];
     char app[];
 };
@@ -79,57 +82,42 @@ static void schedule_due_jobs(struct sched *s, int64_t delay_ms) {
 
 /* --- status ---------------------------------------------------------------------------------- */
 
-static bool last_rollout_has_failed(const struct state *s, const Orlop__StoredSource *m) {
-    const struct app *a = state_app(s, m->settings->app);
-    const struct spec *p;
-    for (size_t i = 0; a && m->n_runs && (p = app_history_at(a, i)); i++)
-        if (p->revision == m->runs[0]->revision) return app_history_has_failed(a, p);
-    return false;
+static bool is_overdue(const struct watch *w, const Orlop__StoredSource *m) {
+    const int64_t now_ms = clock_mono_ms();
+    const bool backs_off = w->poll_failures && now_ms < w->due_ms + STALE_MIN_MS;
+    return !backs_off && now_ms - w->ended_ms > MAX(3 * interval_ms(m), STALE_MIN_MS);
 }
 
-static bool was_rolled_back(const struct state *s, const Orlop__StoredSource *m) {
-    const struct app *a = state_app(s, m->settings->app);
-    const struct spec *p;
-    for (size_t i = 0;
-         a && m->n_runs && (p = app_history_at(a, i)) && p->revision > m->runs[0]->revision; i++)
-        if (p->cause == SPEC_ROLLBACK) return true;
-    return false;
-}
-
-static bool differs_from_commit(const struct state *s, const Orlop__StoredSource *m) {
-    const struct app *a = state_app(s, m->settings->app);
-    const struct spec *newest = a && m->n_runs ? app_history_at(a, 0) : NULL, *p;
-    for (size_t i = 1; newest && (p = app_history_at(a, i)); i++)
-        if (p->revision == m->runs[0]->revision)
-            return revisions_differ(p->app, newest->app, NULL, 0);
-    return false;
-}
-
-static const char *state_of(const struct state *s, const struct watch *w,
-                            const Orlop__StoredSource *m, const char **ret_detail) {
-    const int64_t stale_ms = 3 * interval_ms(m) > STALE_MIN_MS ? 3 * interval_ms(m) : STALE_MIN_MS;
+/* NULL: the newest commit is written, so its release decides the state. */
+static const char *state_of_jobs(const struct watch *w, const Orlop__StoredSource *m,
+                                 const char **ret_detail) {
     const bool rejected = m->n_runs && source_run_is_rejected(m->runs[0]) &&
                           str_eq(m->runs[0]->commit->id, m->handled);
+    *ret_detail = "";
     if (m->paused) return "paused";
     if (w && w->phase == DEPLOYING) {
         *ret_detail = w->error;
         return "deploying";
     }
-    if (w && clock_mono_ms() - w->ended_ms > stale_ms) return "stale";
+    if (w && is_overdue(w, m)) return "stale";
     *ret_detail = w && *w->error ? w->error : rejected ? m->runs[0]->error : "";
     if (w && *w->error) return "failed";
     if (w && (w->phase == QUEUED || (w->phase == LOGGING && !str_eq(w->head, m->handled))))
         return "deploying";
     if (rejected) return "rejected";
-    if (last_rollout_has_failed(s, m)) {
-        *ret_detail = "the commit's update has failed; see `orlop status`";
-        return "rollout-failed";
-    }
-    if (was_rolled_back(s, m))
-        *ret_detail = "the app was rolled back after this commit";
-    else if (differs_from_commit(s, m))
-        *ret_detail = "the app was changed after this commit; see `orlop app history`";
-    return w && w->checked_ms ? "current" : "checking";
+    return m->n_runs && str_eq(m->runs[0]->commit->id, m->handled) ? NULL : "checking";
+}
+
+static const char *state_of_release(struct sched *s, const struct watch *w,
+                                    const Orlop__StoredSource *m, char detail[static ERR_TEXT_MAX]) {
+    static const char *const states[] = {[COMMIT_ROLLING_OUT] = "rolling-out",
+                                         [COMMIT_SERVES] = "current",
+                                         [COMMIT_DEGRADED] = "degraded",
+                                         [COMMIT_FAILED] = "rollout-failed",
+                                         [COMMIT_CHANGED] = "changed"};
+    const enum commit_release release = commit_release_of(s, m->settings->app, m->runs[0], detail);
+    const bool knows_head = w && w->checked_ms;
+    return release == COMMIT_SERVES && !knows_head ? "checking" : states[release];
 }
 
 static struct watch *current_watch(const struct sched *s, const Orlop__StoredSource *m) {
@@ -139,17 +127,37 @@ static struct watch *current_watch(const struct sched *s, const Orlop__StoredSou
                : NULL;
 }
 
-void poller_describe(struct sched *s, const Orlop__StoredSource *m, Orlop__SourceRun *last,
-                     Orlop__SourceInfo *out) {
+struct poller_jobs poller_jobs_of(const struct sched *s, const Orlop__StoredSource *m) {
+    const struct watch *w = current_watch(s, m);
+    struct poller_jobs jobs = {0};
+    jobs.state = state_of_jobs(w, m, &jobs.detail);
+    if (w && (w->phase == QUEUED || w->phase == DEPLOYING || w->deploy_failures))
+        jobs.deploying = w->head;
+    return jobs;
+}
+
+/* A failed poll or deployment is repeated in the next cycle that may do so. 0: none is waiting. */
+static int64_t retry_unix_ms(struct sched *s, const struct watch *w) {
+    if (!w || w->phase != IDLE || !*w->error) return 0;
+    return sched_now_ms(s) + MAX(MAX(w->due_ms, w->retry_ms) - clock_mono_ms(), 0);
+}
+
+void poller_describe(struct sched *s, const Orlop__StoredSource *m,
+                     struct source_info_storage *storage, Orlop__SourceInfo *out) {
     static char no_log[] = "", credentials[][8] = {"none", "ssh key", "token"};
     struct watch *w = current_watch(s, m);
-    const char *detail = "";
+    const char *detail, *state = state_of_jobs(w, m, &detail);
+    if (!state) {
+        state = state_of_release(s, w, m, storage->detail);
+        detail = storage->detail;
+    }
     orlop__source_info__init(out);
     out->app = m->settings->app;
     out->settings = m->settings;
-    out->state = (char *) (uintptr_t) state_of(&s->state, w, m, &detail);
+    out->state = (char *) (uintptr_t) state;
     out->detail = (char *) (uintptr_t) detail;
     out->checked_unix_ms = w ? w->checked_ms : 0;
+    out->retry_unix_ms = retry_unix_ms(s, w);
     if (w) out->head = w->head;
     out->credential = credentials[*m->credentials->ssh_key ? 1 : *m->credentials->token ? 2 : 0];
     out->user = m->user;
@@ -159,9 +167,9 @@ void poller_describe(struct sched *s, const Orlop__StoredSource *m, Orlop__Sourc
     for (size_t i = m->n_runs; i-- > 0;)
         if (!source_run_is_rejected(m->runs[i])) out->deployed = m->runs[i]->commit;
     if (!m->n_runs) return;
-    *last = *m->runs[0];
-    last->log = no_log;
-    out->last = last;
+    storage->last = *m->runs[0];
+    storage->last.log = no_log;
+    out->last = &storage->last;
 }
 
 /* --- the end of a cycle ---------------------------------------------------------------------- */
@@ -188,23 +196,36 @@ static void on_client_timeout(void *ctx) {
              "timed out; the source continues, as `orlop source ls` shows");
 }
 
+/* While a deployment backs off, polls keep their interval, so that a new commit is not delayed. */
+static int64_t next_cycle_ms(const struct watch *w, const Orlop__StoredSource *m) {
+    /* The jitter spreads the polls of sources that a new leader has started together. */
+    const int64_t jitter_ms = (int64_t) (os_random_nonblocking() % (uint64_t) (interval_ms(m) / 10));
+    const int64_t poll_ms =
+        w->ended_ms + source_poll_delay_ms(interval_ms(m), w->poll_failures) - jitter_ms;
+    return w->retry_ms > w->ended_ms ? MIN(poll_ms, w->retry_ms) : poll_ms;
+}
+
+static void forget_deploy_failures(struct watch *w) {
+    w->failing_ms = w->retry_ms = 0;
+    w->deploy_failures = 0;
+}
+
 static void end_poll_cycle(struct watch *w, bool attempted) {
     const Orlop__StoredSource *m = sources_find(&w->sched->state, w->app);
     Orlop__SourceInfo info;
-    Orlop__SourceRun last;
+    struct source_info_storage storage;
     w->phase = IDLE;
     w->ended_ms = clock_mono_ms();
     schedule_due_jobs(w->sched, 0);
     if (!m || m->changed_idx != w->changed_idx) return; /* sync_watches fails W's clients */
-    /* The jitter spreads the polls of sources that a new leader has started together. */
-    w->due_ms = w->ended_ms + interval_ms(m) -
-                (int64_t) (os_random_nonblocking() % (uint64_t) (interval_ms(m) / 10));
-    poller_describe(w->sched, m, &last, &info);
+    w->due_ms = next_cycle_ms(w, m);
+    if (list_empty(&w->clients)) return;
+    poller_describe(w->sched, m, &storage, &info);
     list_each_safe (it, &w->clients) {
         struct sync_client *k = list_entry(it, struct sync_client, link);
         k->saw_run |= attempted;
         info.attempted = k->saw_run && m->n_runs;
-        if (m->n_runs) info.last = info.attempted ? m->runs[0] : &last;
+        if (m->n_runs) info.last = info.attempted ? m->runs[0] : &storage.last;
         if (k->served) bus_respond_pb(detach_sync_client(k), &info.base);
     }
 }
@@ -249,6 +270,10 @@ static void queue_deployment_if_needed(struct watch *w) {
         }
         w->wish = (struct sync_wish){0};
     }
+    if (clock_mono_ms() < w->retry_ms) {
+        end_poll_cycle(w, false);
+        return;
+    }
     if (m && (!str_eq(w->head, m->handled) || w->wish.redeploy || *w->wish.approved ||
               has_lost_build(w->sched, m))) {
         w->phase = QUEUED;
@@ -256,7 +281,7 @@ static void queue_deployment_if_needed(struct watch *w) {
         return;
     }
     *w->error = '\0';
-    w->failing_ms = 0;
+    forget_deploy_failures(w);
     end_poll_cycle(w, false);
 }
 
@@ -296,12 +321,14 @@ static void propose_source_progress(struct watch *w, const Orlop__SourceResult *
 static void on_polled(void *ctx, Orlop__SourceResult *result) {
     struct watch *w = ctx;
     w->job = NULL;
+    w->poll_failures = *result->error ? w->poll_failures + 1 : 0;
     if (*result->error) {
+        w->retry_ms = 0; /* the polls back off instead */
         fail_poll_cycle(w, result->error);
         return;
     }
     w->checked_ms = sched_now_ms(w->sched);
-    if (!str_eq(w->head, result->commit)) w->failing_ms = 0;
+    if (!str_eq(w->head, result->commit)) forget_deploy_failures(w);
     if (!w->failing_ms) *w->error = '\0';
     snprintf(w->head, sizeof w->head, "%s", result->commit);
     snprintf(w->full_ref, sizeof w->full_ref, "%s", result->full_ref);
@@ -311,16 +338,23 @@ static void on_polled(void *ctx, Orlop__SourceResult *result) {
         queue_deployment_if_needed(w);
 }
 
+static void retry_deployment_later(struct watch *w, const char *error) {
+    const Orlop__StoredSource *m = sources_find(&w->sched->state, w->app);
+    w->deploy_failures++;
+    if (m) w->retry_ms = clock_mono_ms() + source_deploy_delay_ms(interval_ms(m), w->deploy_failures);
+    fail_poll_cycle(w, error);
+}
+
 static void on_deployed(void *ctx, Orlop__SourceResult *result) {
     struct watch *w = ctx;
     w->job = NULL;
-    if (!w->failing_ms) w->failing_ms = clock_mono_ms();
+    if (!w->failing_ms || result->outage) w->failing_ms = clock_mono_ms();
     if (!result->run || !result->run->commit ||
         (*result->error && clock_mono_ms() - w->failing_ms < RETRY_MS)) {
-        fail_poll_cycle(w, result->error);
+        retry_deployment_later(w, result->error);
         return;
     }
-    w->failing_ms = 0;
+    forget_deploy_failures(w);
     /* The worker reports no commit ID if the download exceeded the size limit. */
     if (!*result->run->commit->id) result->run->commit->id = w->head;
     memmove(w->head, result->run->commit->id, strnlen(result->run->commit->id, ID_MAX - 1) + 1);
@@ -352,6 +386,7 @@ static void start_poll_cycle(struct watch *w) {
         k->served =
             k->wish.redeploy == w->wish.redeploy && str_eq(k->wish.approved, w->wish.approved);
     }
+    if (!list_empty(&w->clients)) w->retry_ms = 0; /* `source sync` ends the backoff */
     w->triggered = false;
     w->started_ms = clock_mono_ms();
     start_job(w, POLLING);

@@ -23,8 +23,20 @@ void poller_trigger(struct sched *s, const char *app);
 void poller_add_sync_client(struct sched *s, const Orlop__SourceSyncRequest *r,
                             struct bus_stream *stream);
 
-/* OUT borrows from the state and the poller. *LAST is storage for it. */
-void poller_describe(struct sched *s, const Orlop__StoredSource *m, Orlop__SourceRun *last,
-                     Orlop__SourceInfo *out);
+/* A source's state as far as its polls and deployments decide it. The texts are borrowed. */
+struct poller_jobs {
+    const char *state; /* as in SourceInfo; NULL: the release of the last run decides */
+    const char *detail;
+    const char *deploying; /* the commit that is being deployed, or waits for a retry; NULL: none */
+};
+struct poller_jobs poller_jobs_of(const struct sched *s, const Orlop__StoredSource *m);
+
+struct source_info_storage {
+    Orlop__SourceRun last;
+    char detail[ERR_TEXT_MAX];
+};
+/* OUT borrows from the state, the poller and STORAGE. */
+void poller_describe(struct sched *s, const Orlop__StoredSource *m,
+                     struct source_info_storage *storage, Orlop__SourceInfo *out);
 
 #endif

@@ -20,6 +20,9 @@ const TONES: Record<string, Status["tone"]> = {
   deployed: "good",
   checking: "busy",
   deploying: "busy",
+  "rolling-out": "busy",
+  degraded: "bad",
+  changed: "warn",
   rejected: "bad",
   failed: "bad",
   "rollout-failed": "bad",
@@ -27,12 +30,15 @@ const TONES: Record<string, Status["tone"]> = {
 };
 const statusOf = (word: string): Status => ({ tone: TONES[word] ?? "idle", word });
 
+// The states in which a sync has succeeded: the commit is written, and its rollout has not failed.
+const WRITTEN = ["current", "rolling-out", "degraded", "changed"];
+
 const sync = (app: string): Action => ({
   verb: "Sync",
   subject: app,
   async run() {
     const { state, detail, last, app_revision, attempted } = await call("source-sync", { app });
-    if (state !== "current") throw new Refused(`${app}: ${detail || state}`, 0);
+    if (!WRITTEN.includes(state)) throw new Refused(`${app}: ${detail || state}`, 0);
     if (attempted) return `${app}: the commit is revision ${last?.revision}`;
     return `${app}: no new commit${app_revision === last?.revision ? "" : `; the app has changed since, to revision ${app_revision}`}`;
   },

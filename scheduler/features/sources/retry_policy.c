@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "retry_policy.h"
+
+#include <sys/param.h>
+
+#include "proto/base/backoff.h"
+
+enum {
+    POLL_INTERVALS_MAX = 8,
+    POLL_DELAY_MAX_MS = 15 * 60 * 1000,
+    DEPLOY_DELAY_MIN_MS = 10 * 1000,
+    DEPLOY_DELAY_MAX_MS = 5 * 60 * 1000,
+};
+
+int64_t source_poll_delay_ms(int64_t interval_ms, unsigned failures) {
+    const int64_t longest_ms = MIN(POLL_INTERVALS_MAX * interval_ms, POLL_DELAY_MAX_MS);
+    return backoff_nth(failures ? failures - 1 : 0, interval_ms, MAX(interval_ms, longest_ms));
+}
+
+int64_t source_deploy_delay_ms(int64_t interval_ms, unsigned failures) {
+    return backoff_nth(failures - 1, MIN(interval_ms, DEPLOY_DELAY_MIN_MS), DEPLOY_DELAY_MAX_MS);
+}

@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: Apache-2.0
+/* How long a source waits after failures. FAILURES counts consecutive ones. Pure. */
+#ifndef ORLOP_SCHEDULER_FEATURES_SOURCES_RETRY_POLICY_H
+#define ORLOP_SCHEDULER_FEATURES_SOURCES_RETRY_POLICY_H
+
+#include <stdint.h>
+
+/* The time until the next poll. It is never below the interval, because servers ban clients that fail often. */
+int64_t source_poll_delay_ms(int64_t interval_ms, unsigned failures);
+/* The time until a commit is deployed again. FAILURES is at least 1. */
+int64_t source_deploy_delay_ms(int64_t interval_ms, unsigned failures);
+
+#endif
