@@ -2,7 +2,7 @@
 /* Protocol between the scheduler and its `orlop-fetch webhook` helper, which must be of the same build.
  * Descriptor 3 is a SOCK_SEQPACKET socket. Each webhook_post, always for the same URL, gets one webhook_result,
  * until the scheduler closes the socket. The URL is secret and passed only this way. The signing key stays in the
- * scheduler. */
+ * scheduler. The first post may come with the descriptor of a PEM file, whose CAs then replace the system's. */
 #ifndef ORLOP_PROTO_IPC_WEBHOOK_PROTOCOL_H
 #define ORLOP_PROTO_IPC_WEBHOOK_PROTOCOL_H
 
@@ -16,12 +16,15 @@ enum {
     WEBHOOK_URL_MAX = 2048,
     WEBHOOK_BODY_MAX = 8192,
     WEBHOOK_HEADERS = 3,
+    WEBHOOK_AUTHORIZATION_MAX = 1024,
+    WEBHOOK_CA_MAX = 32 << 10,
     WEBHOOK_ANSWER_MS = 15000, /* response timeout */
 };
 
 struct webhook_post {
     char url[WEBHOOK_URL_MAX];
-    char headers[WEBHOOK_HEADERS][128];
+    char headers[WEBHOOK_HEADERS][128];             /* the first empty one ends them */
+    char authorization[WEBHOOK_AUTHORIZATION_MAX]; /* that header's value; "": none */
     char body[WEBHOOK_BODY_MAX];
 };
 

@@ -264,6 +264,11 @@ static void set_tls(struct http *h, const struct place *p) {
     long check = o->insecure ? 0 : 1; /* also for the token server, as in Docker */
     (void) curl_easy_setopt(h->curl, CURLOPT_CAINFO, o->ca_file ? o->ca_file : FETCH_CA_FILE);
     (void) curl_easy_setopt(h->curl, CURLOPT_CAPATH, NULL);
+    if (o->ca_pem) {
+        struct curl_blob ca = {(void *) (uintptr_t) o->ca_pem, strlen(o->ca_pem), CURL_BLOB_NOCOPY};
+        (void) curl_easy_setopt(h->curl, CURLOPT_CAINFO, NULL);
+        (void) curl_easy_setopt(h->curl, CURLOPT_CAINFO_BLOB, &ca);
+    }
     (void) curl_easy_setopt(h->curl, CURLOPT_SSL_VERIFYPEER, check);
     (void) curl_easy_setopt(h->curl, CURLOPT_SSL_VERIFYHOST, check * 2);
     (void) curl_easy_setopt(h->curl, CURLOPT_SSLCERT, client ? FETCH_CERT_FILE : NULL);
@@ -428,6 +433,9 @@ static int connect_error(const struct http *h, const char *host, struct err *err
 }
 
 static int certificate_error(const struct http *h, const char *host, struct err *err) {
+    if (h->o->ca_pem)
+        return err_say(err, -EKEYREJECTED,
+                       "the given CA does not verify the certificate of %s (%.80s)", host, h->why);
     const char *missing = h->o->trust.missing_cas;
     if (*missing)
         return err_say(

@@ -78,6 +78,7 @@ struct http_options {
     struct fetch_retry patience; /* timeouts and retry policy */
     struct fetch_trust trust;
     const char *ca_file;       /* NULL: FETCH_CA_FILE */
+    const char *ca_pem;        /* trusted instead of any file; may be NULL */
     char host[FETCH_HOST_MAX]; /* the registry */
     bool insecure;             /* skip certificate verification */
     bool foreign;              /* chosen by a tenant, so local addresses are forbidden */

@@ -3,15 +3,19 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <unistd.h>
 
+#include "proto/base/fd.h"
 #include "proto/ipc/webhook_protocol.h"
 #include "proto/platform/helper.h"
 #include "runtime/fetch/http.h"
 
 static void post_once(struct http *h, const struct webhook_post *p, struct webhook_result *ret) {
     static struct fetch_response answer;
-    const char *const headers[] = {p->headers[0], p->headers[1], p->headers[2], NULL};
+    const char *headers[WEBHOOK_HEADERS + 1] = {0};
+    for (size_t i = 0; i < WEBHOOK_HEADERS && *p->headers[i]; i++) headers[i] = p->headers[i];
     const struct http_call call = {.url = p->url,
+                                   .authorization = *p->authorization ? p->authorization : NULL,
                                    .method = "POST",
                                    .type = "application/json",
                                    .text = p->body,
@@ -26,9 +30,14 @@ static void post_once(struct http *h, const struct webhook_post *p, struct webho
     ret->retry_after_s = answer.retry_after_s;
 }
 
-static int open_confined_client(const char *url, webhook_confine confine, struct http **ret,
+/* CA is the descriptor of a PEM file, or -1. */
+static int open_confined_client(const char *url, int ca, webhook_confine confine, struct http **ret,
                                 struct err *err) {
     static struct http_options options;
+    static char ca_pem[WEBHOOK_CA_MAX + 1];
+    if (ca >= 0 && pread(ca, ca_pem, WEBHOOK_CA_MAX, 0) < 0)
+        return err_set(err, -errno, "cannot read the CA certificate");
+    if (ca >= 0) options.ca_pem = ca_pem;
     struct fetch_endpoint to = {0};
     int len;
     const char *host = webhook_host(url, &len);
@@ -44,10 +53,11 @@ static int open_confined_client(const char *url, webhook_confine confine, struct
 int webhook_serve(int control, webhook_confine confine) {
     static struct webhook_post post;
     struct http *h = NULL;
-    int none, r = 0;
-    while (r == 0 && helper_recv(control, &post, sizeof post, &none) > 0) {
+    int ca, r = 0;
+    while (r == 0 && helper_recv(control, &post, sizeof post, &ca) > 0) {
         struct webhook_result result = {0};
-        if (!h) r = open_confined_client(post.url, confine, &h, &result.err);
+        if (!h) r = open_confined_client(post.url, ca, confine, &h, &result.err);
+        fd_close(&ca);
         if (r == 0) post_once(h, &post, &result);
         if (helper_send(control, &result, sizeof result, -1) < 0) r = -EPIPE;
     }

@@ -279,13 +279,25 @@ static const struct field fields[] = {
     {"Detail", "detail", NULL, COLUMN, NULL},
     {0}};
 
+static void warn_of_status_errors(const void *response) {
+    const Orlop__SourceList *list = response;
+    fflush(stdout);
+    for (size_t i = 0; i < list->n_sources; i++) {
+        Orlop__SourceInfo *m = list->sources[i];
+        if (*m->status_error)
+            render_message("orlop: warning: %s: a commit status was not reported: %s",
+                           render_printable(m->app), render_printable(m->status_error));
+    }
+}
+
 static int source_ls(struct cli *cli, int argc, char **argv) {
     Orlop__SourceListRequest q = ORLOP__SOURCE_LIST_REQUEST__INIT;
     const struct list_command verb = {.usage = &ls_usage,
                                       .method = ORLOP__SOURCE_METHOD__SOURCE_LIST,
                                       .request = &q.base,
                                       .fields = fields,
-                                      .app = &q.app};
+                                      .app = &q.app,
+.after = warn_of_status_errors};
     return list_run(cli, &verb, argc, argv);
 }
 

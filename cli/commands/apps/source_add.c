@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 
+#include "cli/client/state_version.h"
 #include "cli/core/args.h"
 #include "cli/core/quantity.h"
 #include "cli/images/image_pull.h"
@@ -11,6 +12,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/text.h"
 #include "proto/validate/source_settings.h"
+#include "proto/validate/source_status.h"
 #include "source_commands.h"
 
 static const struct usage usage = {
@@ -35,7 +37,7 @@ static int read_credential(const char *path, bool one_line, struct arena *a, cha
     if (r >= 0) r = text_to_utf8(&text, &n);
     /* The name is not repeated, since it may be a token that was passed by mistake. */
     if (r < 0 && one_line)
-        return cli_fail(EXIT_USAGE, "--token takes a file, or - for the standard input: %s",
+        return cli_fail(EXIT_USAGE, "a token option takes a file, or - for the standard input: %s",
                         err_text(r));
     if (r < 0) return cli_fail(EXIT_USAGE, "cannot read %s: %s", path, err_text(r));
     char *to = *ret = need(arena_alloc(a, n + 2));
@@ -82,6 +84,8 @@ static void warn_of_risks(const Orlop__SourceSettings *m, const Orlop__SourceCre
             "to this repository can take over the cluster");
     if (*secrets->token && str_starts(m->url, "http://"))
         render_message("orlop: warning: the token is sent without encryption; prefer https://");
+    if (*secrets->status_token && str_starts(*m->status_api ? m->status_api : m->url, "http://"))
+        render_message("orlop: warning: the status token is sent without encryption");
 }
 
 static bool is_paused(struct client *c, char *app) {
@@ -98,9 +102,12 @@ static int add_source_and_sync(struct cli *cli, Orlop__SourceAddRequest *q, bool
     Orlop__SourceSyncRequest sync = ORLOP__SOURCE_SYNC_REQUEST__INIT;
     auto_client struct client *c = NULL;
     struct err why = {0};
-    if (source_settings_check(q->settings, q->credentials, &why) < 0)
+    if (source_settings_check(q->settings, q->credentials, &why) < 0 ||
+        source_status_check(q->settings, q->credentials, &why) < 0)
         return args_error(&usage, "%s", why.text);
     int r = source_open_client(cli, &c);
+    if (!r && source_reports_statuses(q->settings))
+        r = client_require_feature(c, GATED_COMMIT_STATUS);
     if (!r) r = client_write(c, ORLOP__SOURCE_METHOD__SOURCE_ADD, q);
     if (r) return r;
     warn_of_risks(q->settings, q->credentials);
@@ -119,6 +126,7 @@ int source_add(struct cli *cli, int argc, char **argv) {
     Orlop__SourceSettings m = ORLOP__SOURCE_SETTINGS__INIT;
     Orlop__SourceCredentials secrets = ORLOP__SOURCE_CREDENTIALS__INIT;
     const char *key = NULL, *token = NULL, *hosts = NULL, *ca = NULL, *size = NULL;
+    const char *status_token = NULL;
     uint32_t timeout_s = 0;
     bool allow_build = false, replace = false, detach = false;
     auto_strv struct strv files = {0}, profiles = {0}, registries = {0};
@@ -138,6 +146,11 @@ int source_add(struct cli *cli, int argc, char **argv) {
         {0, "token-user", "NAME", OPT_TEXT, &secrets.token_user,
          "its user, if the server needs one"},
         {0, "ca", "FILE", OPT_TEXT, &ca, "trust this CA instead of the system's"},
+        {0, "status", "PROVIDER", OPT_TEXT, &m.status_provider,
+         "report commit statuses to github, gitlab or gitea"},
+        {0, "status-token", "FILE|-", OPT_TEXT, &status_token, "read the access token for them"},
+        {0, "status-api", "URL", OPT_TEXT, &m.status_api,
+         "the provider's API (default: derived from the repository's URL)"},
         {0, "registry", "HOST", OPT_LIST, &registries,
          "store your login for this registry (repeatable)"},
         {0, "allow-build", NULL, OPT_FLAG, &allow_build,
@@ -163,6 +176,7 @@ int source_add(struct cli *cli, int argc, char **argv) {
     q.replace = replace;
     r = read_credential(key, false, &a, &secrets.ssh_key);
     if (!r) r = read_credential(token, true, &a, &secrets.token);
+    if (!r) r = read_credential(status_token, true, &a, &secrets.status_token);
     if (!r) r = read_credential(hosts, false, &a, &secrets.known_hosts);
     if (!r) r = read_credential(ca, false, &a, &secrets.ca);
     if (!r) r = read_registry_logins(&registries, &a, &secrets);

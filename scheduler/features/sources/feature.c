@@ -15,6 +15,7 @@
 #include "scheduler/problems/limits.h"
 #include "scheduler/problems/problems.h"
 #include "scheduler/state/rows.h"
+#include "sources_data.h"
 #include "state/sources.h"
 
 static void source_add(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
@@ -220,6 +221,16 @@ static void report_all_source_problems(struct sched *s, const struct problem_sin
                 (struct limit_usage){map_len(&s->state.sources), sources_max(&s->state)});
 }
 
+static void tick_sources(struct sched *s, bool may_plan) {
+    poller_tick(s, may_plan);
+    status_reporter_tick(&sources_data_of(s)->reporter, s);
+}
+
+static void stop_sources(struct sched *s) {
+    poller_stop(s);
+    status_reporter_stop(&sources_data_of(s)->reporter);
+}
+
 static const struct method_binding methods[] = {
     {ORLOP__SOURCE_METHOD__SOURCE_ADD, .handler = source_add},
     {ORLOP__SOURCE_METHOD__SOURCE_CHANGE, .entry = ORLOP__ENTRY__WHAT_SOURCE_CHANGE},
@@ -233,8 +244,8 @@ static const struct method_binding methods[] = {
 
 const struct feature sources_feature = {
     .methods = methods,
-    .data_size = sizeof(struct poller),
-    .stop = poller_stop,
-    .tick = poller_tick,
+    .data_size = sizeof(struct sources_data),
+    .stop = stop_sources,
+    .tick = tick_sources,
     .cluster_problems = report_all_source_problems,
 };

@@ -14,10 +14,10 @@
 #include "proto/platform/os.h"
 #include "proto/validate/source_settings.h"
 #include "retry_policy.h"
-#include "scheduler/features/descriptors.h"
 #include "scheduler/features/images/distribute.h"
 #include "scheduler/state/release/app_history.h"
 #include "scheduler/state/rows.h"
+#include "sources_data.h"
 #include "state/sources.h"
 
 enum {
@@ -66,7 +66,7 @@ struct watch {
 };
 
 static struct poller *poller_of(const struct sched *s) {
-    return feature_data(s, &sources_feature);
+    return &sources_data_of(s)->poller;
 }
 
 static int64_t interval_ms(const Orlop__StoredSource *m) {
@@ -158,6 +158,7 @@ void poller_describe(struct sched *s, const Orlop__StoredSource *m,
     out->detail = (char *) (uintptr_t) detail;
     out->checked_unix_ms = w ? w->checked_ms : 0;
     out->retry_unix_ms = retry_unix_ms(s, w);
+    out->status_error = status_reporter_error(&sources_data_of(s)->reporter, out->app);
     if (w) out->head = w->head;
     out->credential = credentials[*m->credentials->ssh_key ? 1 : *m->credentials->token ? 2 : 0];
     out->user = m->user;

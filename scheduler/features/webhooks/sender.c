@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <signal.h>
+#include <sys/mman.h>
 #include <sys/socket.h>
 
 #include "proto/base/fd.h"
@@ -61,4 +62,13 @@ int sender_start(uv_loop_t *loop, sender_result_cb heard, void *ctx, struct send
 int sender_post(struct sender *s, const struct webhook_post *post, struct err *err) {
     if (send(s->process.control, post, sizeof *post, MSG_DONTWAIT | MSG_NOSIGNAL) >= 0) return 0;
     return err_set(err, -errno, "cannot send a request to orlop-fetch");
+}
+
+/* The socket's buffer is still empty, so this does not block. */
+int sender_post_with_ca(struct sender *s, const struct webhook_post *post, const char *ca,
+                        struct err *err) {
+    auto_fd int file = memfd_create("ca", MFD_CLOEXEC);
+    int r = file < 0 ? -errno : fd_pwrite_all(file, ca, strlen(ca), 0);
+    if (r >= 0) r = helper_send(s->process.control, post, sizeof *post, file);
+    return r < 0 ? err_set(err, r, "cannot send a request to orlop-fetch") : 0;
 }

@@ -17,6 +17,9 @@ must_use int sender_start(uv_loop_t *loop, sender_result_cb heard, void *ctx, st
                           struct err *err);
 /* One at a time. */
 must_use int sender_post(struct sender *s, const struct webhook_post *post, struct err *err);
+/* The same as the first post of S, for a receiver that only the PEM certificates CA may verify. */
+must_use int sender_post_with_ca(struct sender *s, const struct webhook_post *post, const char *ca,
+                                 struct err *err);
 /* Stops callbacks, and frees S once the process has exited. NULL allowed. */
 void sender_end(struct sender *s);
 

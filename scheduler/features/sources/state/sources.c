@@ -2,8 +2,10 @@
 #include "sources.h"
 
 #include "proto/base/mem.h"
+#include "proto/model/setting_versions.h"
 #include "proto/model/state_version.h"
 #include "proto/validate/source_settings.h"
+#include "proto/validate/source_status.h"
 #include "scheduler/state/rows.h"
 #include "scheduler/state/state_feature.h"
 
@@ -32,6 +34,7 @@ static void free_source(void *row) {
     if (!m) return;
     explicit_bzero(m->credentials->ssh_key, strlen(m->credentials->ssh_key));
     explicit_bzero(m->credentials->token, strlen(m->credentials->token));
+    explicit_bzero(m->credentials->status_token, strlen(m->credentials->status_token));
     row_free(row);
 }
 
@@ -177,7 +180,10 @@ static int admit_write(const struct state *s, Orlop__Entry__WhatCase what, const
     const Orlop__SourceAddRequest *add = request;
     if (what == ORLOP__ENTRY__WHAT_SOURCE_CHANGE) return check_change_request(s, request, why);
     if (what != ORLOP__ENTRY__WHAT_SOURCE_ADD) return 0;
-    const int r = source_settings_check(add->settings, add->credentials, why);
+    int r = source_settings_check(add->settings, add->credentials, why);
+    if (!r) r = source_status_check(add->settings, add->credentials, why);
+    if (!r && source_reports_statuses(add->settings))
+        r = gated_check_schedulers(GATED_COMMIT_STATUS, s->rules, why);
     return r < 0 ? r : check_add(s, add, why);
 }
 
@@ -223,7 +229,8 @@ static bool is_valid_stored_source(const Orlop__StoredSource *m) {
     for (size_t i = 0; i < m->n_runs; i++)
         if (!m->runs[i]->commit) return false;
     return m->n_runs <= SOURCE_RUNS_MAX &&
-           source_settings_check(m->settings, m->credentials, NULL) == 0;
+           source_settings_check(m->settings, m->credentials, NULL) == 0 &&
+           source_status_check(m->settings, m->credentials, NULL) == 0;
 }
 
 static int load(struct state *s, const Orlop__Snapshot *snapshot, struct err *why) {
