@@ -17,6 +17,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/timer.h"
 #include "proto/base/vec.h"
+#include "proto/model/own_routes.h"
 #include "proto/model/view_route.h"
 #include "runtime/linux/work_thread.h"
 
@@ -39,6 +40,7 @@ struct desired_routes {
     struct astore_proxy proxy;
     struct astore_object **held; /* the services, then networks */
     Orlop__ViewService **services;
+    struct astore_object *own_routes[OWN_ROUTES]; /* also held; unused ones are NULL */
     Orlop__ViewRoute **lost;
     size_t n_held, n_services, n_lost, lost_cap;
     struct arena avoided; /* storage for avoid_unreachable_endpoints */
@@ -186,6 +188,7 @@ static int required_config_version(const struct desired_routes *w) {
 
 static uint32_t required_backends(const struct desired_routes *w) {
     size_t n_routes = 0;
+    for (size_t i = 0; i < OWN_ROUTES; i++) n_routes += w->own_routes[i] != NULL;
     for (size_t i = 0; i < w->n_services; i++) n_routes += w->services[i]->n_routes;
     return route_diff_backends_for(n_routes);
 }
@@ -209,6 +212,9 @@ static void sync_routes(struct aroutes *r) {
         return;
     if (table_make(&t, w->services, w->n_services, astore_proxy_to_pb(&w->proxy, &proxy)) < 0)
         core_fatal("cannot build the route table", -ENOMEM);
+    for (size_t i = 0; i < OWN_ROUTES; i++)
+        if (w->own_routes[i] && table_add_own_route(&t, w->own_routes[i]->message) < 0)
+            core_fatal("cannot build the route table", -ENOMEM);
     t.lost = w->lost;
     t.n_lost = w->n_lost;
     t.turn = r->turns++;
@@ -255,6 +261,8 @@ static void sync_proxy(void *ctx) {
 
 static void desired_fini(struct desired_routes *w) {
     for (size_t i = 0; i < w->n_held; i++) astore_release(w->held[i]);
+    for (size_t i = 0; i < OWN_ROUTES; i++)
+        if (w->own_routes[i]) astore_release(w->own_routes[i]);
     mem_free(w->held);
     mem_free(w->services);
     mem_free(w->lost);
@@ -325,6 +333,9 @@ static struct desired_routes collect_desired(const struct astore *s) {
     w.services = core_require_alloc(mem_array(most, sizeof *w.services));
     w.held = core_require_alloc(mem_array(most + map_len(astore_networks(s)), sizeof *w.held));
     collect_routed_services(&w, s);
+    for (size_t i = 0, n = 0; n < OWN_ROUTES && map_next(astore_own_routes(s), &i, NULL, &value);
+         n++)
+        astore_hold(w.own_routes[n] = value);
     for (size_t i = 0; w.n_services && map_next(astore_networks(s), &i, NULL, &value);)
         collect_down_node_subnets(&w, s, value);
     return w;
@@ -356,6 +367,7 @@ static bool held_equal(const struct desired_routes *a, const struct desired_rout
 /* Each service may still differ. */
 static bool same_surroundings(const struct desired_routes *a, const struct desired_routes *b) {
     if (a->avoids || b->avoids || !astore_proxy_equal(&a->proxy, &b->proxy)) return false;
+    if (memcmp(a->own_routes, b->own_routes, sizeof a->own_routes) != 0) return false;
     if (a->proxy.http_port && !str_eq(a->health, b->health)) return false;
     return a->n_services == b->n_services && a->n_held == b->n_held && a->n_lost == b->n_lost &&
            held_equal(a, b, a->n_services, a->n_held);

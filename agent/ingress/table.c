@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <netinet/in.h>
 #include <openssl/evp.h>
 #include <stdio.h>
 
@@ -165,6 +166,19 @@ int table_make(struct route_table *ret, Orlop__ViewService *const *services, siz
                const Orlop__ViewProxy *proxy) {
     int e = table_make_part(ret, services, n, services, n);
     return e ? e : table_add_settings(ret, proxy);
+}
+
+int table_add_own_route(struct route_table *t, Orlop__ViewRouteName *m) {
+    Orlop__Endpoint scheduler = ORLOP__ENDPOINT__INIT, *endpoint = &scheduler;
+    scheduler.address = INADDR_LOOPBACK;
+    scheduler.serving = true;
+
+    Orlop__ViewService service = ORLOP__VIEW_SERVICE__INIT;
+    service.endpoints = &endpoint;
+    service.n_endpoints = 1;
+    service.routes = &m;
+    service.n_routes = 1;
+    return table_add_service(t, &service, NULL, 0);
 }
 
 static bool routes_equal_except_servers(const void *a, const void *b) {

@@ -68,6 +68,8 @@ must_use int table_make(struct route_table *ret, Orlop__ViewService *const *serv
 /* Like table_make, with only the routes of PART and without the proxy's settings. ALL has their authentication services. */
 must_use int table_make_part(struct route_table *ret, Orlop__ViewService *const *part,
                              size_t n_part, Orlop__ViewService *const *all, size_t n);
+/* Adds a route to the scheduler on this node (proto/model/own_routes.h). T borrows from M. -ENOMEM. */
+must_use int table_add_own_route(struct route_table *t, Orlop__ViewRouteName *m);
 bool table_equal_except_servers(const struct route_table *a, const struct route_table *b);
 void table_fini(struct route_table *t);
 

@@ -61,7 +61,7 @@ static inline bool astore_task_has_no_room(const struct astore_task *t) {
 /* A network, service or peer of the view, or a fact (a one-shot service's completion). */
 struct astore_object {
     struct arena arena;
-    void *message;   /* ViewNetwork, ViewService, ViewPeer, ViewFact */
+    void *message;   /* ViewNetwork, ViewService, ViewPeer, ViewFact, ViewRouteName */
     uint64_t serial; /* of a service: astore_info.services_stored once it was stored */
     unsigned held;   /* references besides the table's */
     bool dropped;    /* no longer in the table; the last release frees it */

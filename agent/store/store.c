@@ -194,6 +194,10 @@ const struct map *astore_peers(const struct astore *s) {
     return &s->t.peers;
 }
 
+const struct map *astore_own_routes(const struct astore *s) {
+    return &s->t.own_routes;
+}
+
 const struct map *astore_facts(const struct astore *s) {
     return &s->t.facts;
 }

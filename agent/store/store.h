@@ -36,6 +36,7 @@ const struct map *astore_networks(const struct astore *s);
 const struct map *astore_services(const struct astore *s);
 const struct map *astore_peers(const struct astore *s);         /* key: the node's name */
 const struct map *astore_facts(const struct astore *s);         /* key "app/service" */
+const struct map *astore_own_routes(const struct astore *s);    /* of ViewProxy, by host */
 const struct strv *astore_volumes_gone(const struct astore *s); /* volumes to remove */
 
 /* Returns the unapplied changes to the view (changes.h). The caller resets them. */

@@ -9,6 +9,7 @@
 #include "proto/model/egress.h"
 #include "proto/model/endpoints.h"
 #include "proto/model/limits.h"
+#include "proto/model/revision.h"
 #include "proto/model/tenant.h"
 #include "runtime/linux/storelog.h"
 #include "store.pb-c.h"
@@ -57,6 +58,7 @@ void store_tables_fini(struct store_tables *t) {
     clear_objects(&t->services);
     clear_objects(&t->peers);
     clear_objects(&t->facts);
+    clear_objects(&t->own_routes);
     strv_fini(&t->volumes_gone);
     store_changes_fini(&t->changes);
 }
@@ -296,11 +298,35 @@ static void put_pools(struct store_tables *t, const Orlop__Pools *m) {
     t->info.pools = p;
 }
 
+static bool has_own_routes(const struct store_tables *t, Orlop__ViewRouteName *const *routes,
+                           size_t n) {
+    for (size_t i = 0; i < n; i++) {
+        const struct astore_object *o =
+            routes[i]->route ? map_get(&t->own_routes, routes[i]->route->host) : NULL;
+        if (!o || !revisions_messages_equal(o->message, &routes[i]->base)) return false;
+    }
+    return n == map_len(&t->own_routes);
+}
+
+/* Every view repeats them. Unchanged objects are kept, so that the proxy is not synchronised again. */
+static int put_own_routes(struct store_tables *t, const Orlop__ViewProxy *proxy) {
+    Orlop__ViewRouteName *const *routes = proxy ? proxy->own_routes : NULL;
+    const size_t n = proxy ? proxy->n_own_routes : 0;
+    int r = 0;
+    if (has_own_routes(t, routes, n)) return 0;
+    clear_objects(&t->own_routes);
+    for (size_t i = 0; r == 0 && i < n; i++)
+        if (routes[i]->route)
+            r = put_object(&t->own_routes, routes[i]->route->host, &routes[i]->base);
+    return r;
+}
+
 static int put_view(struct store_tables *t, const Orlop__Wanted *w) {
     char key[KEY_MAX];
     put_pools(t, w->pools);
     astore_proxy_from_pb(&t->info.proxy, w->proxy);
     int r = put_peers(t, w);
+    if (r == 0) r = put_own_routes(t, w->proxy);
     if (w->n_networks_gone) store_changes_whole(&t->changes);
     for (size_t i = 0; i < w->n_networks_gone; i++)
         drop_object(&t->networks, service_key(w->networks_gone[i], key));
@@ -509,6 +535,9 @@ static int dump_view(const struct store_tables *t, struct buf *b) {
     if (t->info.pools.chosen) w.pools = &pools;
     struct astore_proxy_message proxy;
     w.proxy = astore_proxy_to_pb(&t->info.proxy, &proxy);
+    auto_free void **own_routes = messages(&t->own_routes, &proxy.m.n_own_routes);
+    if (!own_routes) return -ENOMEM;
+    proxy.m.own_routes = (Orlop__ViewRouteName **) own_routes;
     w.facts = (Orlop__ViewFact **) facts;
     w.n_volumes_gone = t->volumes_gone.n;
     w.volumes_gone = t->volumes_gone.v;

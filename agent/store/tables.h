@@ -12,6 +12,7 @@
 struct store_tables {
     struct astore_info info;
     struct map tasks, networks, services, peers, facts;
+    struct map own_routes; /* ViewRouteName by host */
     struct strv volumes_gone;
     struct store_changes changes;
 };

@@ -9,6 +9,7 @@ enum { DASHBOARD_URL_MAX = 320, DASHBOARD_LINK_MS = 3600 * 1000 };
 
 struct dashboard {
     char url[DASHBOARD_URL_MAX];     /* without a slash at its end */
+    bool published;                  /* URL is that of a route */
     bool elsewhere;                  /* URL is the loopback of a remote node */
     char ssh_url[DASHBOARD_URL_MAX]; /* of that node, with an SSH context; otherwise "" */
     unsigned port;                   /* with ELSEWHERE */

@@ -5,6 +5,7 @@
  * SOCKET, which identifies the caller (proto/bus/http_worker.h), and authorizes nothing itself.
  * --for-tenant SOCKET: the same at the lowest CPU priority, for a tenant with no cgroup here.
  * --api SOCKET: worker for Orlop's API and dashboard (api/README.md); it has no identity at SOCKET.
+ * --proxied-api SOCKET, --webhooks SOCKET: the same behind a route's proxy; the second serves only Git webhooks.
  * --builder ORLOP: see docker/builder.h. */
 #include <errno.h>
 #include <signal.h>
@@ -42,13 +43,13 @@ static int run_docker_worker(const char *api, int control, char *const *cgroup, 
     return r < 0 ? r : worker_run(LISTENER, control, &ops, "ipc:///" CONFINE_SOCKET, err);
 }
 
-static int run_api_worker(const char *socket, struct err *err) {
+static int run_api_worker(const char *socket, const struct http_ops *ops, struct err *err) {
     int r = worker_limit_memory(WORKER_MIB, err);
     if (r == 0) r = die_with_parent(err);
     if (r < 0) return r;
-    serve_init_and_preload(LISTENER);
+    if (ops != &serve_webhook_ops) serve_init_and_preload(LISTENER, ops);
     r = worker_confine(socket, err);
-    return r < 0 ? r : worker_run(LISTENER, -1, &serve_ops, "ipc:///" CONFINE_SOCKET, err);
+    return r < 0 ? r : worker_run(LISTENER, -1, ops, "ipc:///" CONFINE_SOCKET, err);
 }
 
 static int run_builder(char *orlop, struct err *err) {
@@ -77,7 +78,11 @@ int main(int argc, char *argv[]) {
                                                      : worker_limit_memory(WORKER_TENANT_MIB, &err);
         if (r == 0) r = run_docker_worker(argv[2], -1, NULL, &err);
     } else if (argc == 3 && str_eq(argv[1], "--api")) {
-        r = run_api_worker(argv[2], &err);
+        r = run_api_worker(argv[2], &serve_ops, &err);
+    } else if (argc == 3 && str_eq(argv[1], "--proxied-api")) {
+        r = run_api_worker(argv[2], &serve_proxied_ops, &err);
+    } else if (argc == 3 && str_eq(argv[1], "--webhooks")) {
+        r = run_api_worker(argv[2], &serve_webhook_ops, &err);
     } else if (argc == 3 && str_eq(argv[1], "--builder")) {
         r = run_builder(argv[2], &err);
     } else {

@@ -124,7 +124,8 @@ static int deploy_project(struct cli *cli, const struct pipeline_run *run,
         return r;
     }
     r = up_write(c, &up, &(struct args){0}, app, &all, &keep, &a);
-    *run->outcome = (struct outcome){up.revision, up.changed, r == EXIT_NOT_RUNNING || up.busy, false};
+    *run->outcome =
+        (struct outcome){up.revision, up.changed, r == EXIT_NOT_RUNNING || up.busy, false};
     return r;
 }
 

@@ -33,7 +33,8 @@ struct http_worker {
     void *ctx;
     struct bus_peer as;
     char *path, *cgroup_parent, *cgroup;
-    bool yields, own_api, vouches;
+    enum http_worker_api api;
+    bool yields, vouches;
     int dir, listener;
     struct sockaddr_un address;  /* of the listener */
     struct bus_listener *asks;   /* NULL until the first worker starts */
@@ -96,12 +97,19 @@ static void on_worker_ended(void *ctx, int status) {
         resume_polling_for_clients(d);
 }
 
+/* See cli/gateway/main.c. */
+static const char *mode_option(const struct http_worker *d) {
+    static const char *const options[] = {[HTTP_WORKER_DOCKER] = "--for",
+                                          [HTTP_WORKER_ORLOP] = "--api",
+                                          [HTTP_WORKER_PROXIED] = "--proxied-api",
+                                          [HTTP_WORKER_WEBHOOKS] = "--webhooks"};
+    return d->api == HTTP_WORKER_DOCKER && d->yields ? "--for-tenant" : options[d->api];
+}
+
 static int spawn(struct http_worker *d, pid_t *ret, struct err *err) {
     auto_free char *asks = mem_printf("%s/" WORKERS_SOCKET, d->path);
-    const char *const argv[] = {
-        "orlop-http", d->own_api ? "--api" : d->yields ? "--for-tenant" : "--for",
-        asks,         d->cgroup_parent,
-        d->cgroup,    NULL};
+    const char *const argv[] = {"orlop-http",     mode_option(d), asks,
+                                d->cgroup_parent, d->cgroup,      NULL};
     const struct program_fd fds[] = {{d->listener, WORKERS_LISTENER}};
     if (!asks) return err_set(err, -ENOMEM, "cannot start %s", argv[0]);
     return helper_spawn(argv, fds, array_len(fds), ret, err);
@@ -175,7 +183,7 @@ int http_worker_open(const struct desk_config *c, struct http_worker **ret, stru
                               .cgroup_parent = c->cgroup ? mem_strdup(c->cgroup_parent) : NULL,
                               .cgroup = c->cgroup ? mem_strdup(c->cgroup) : NULL,
                               .yields = c->yields,
-                              .own_api = c->own_api,
+                              .api = c->api,
                               .vouches = c->as != NULL,
                               .dir = -1,
                               .listener = steal_fd(&given)};

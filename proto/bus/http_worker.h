@@ -11,13 +11,21 @@
 
 struct http_worker;
 
+/* What the worker serves. */
+enum http_worker_api {
+    HTTP_WORKER_DOCKER,
+    HTTP_WORKER_ORLOP,
+    HTTP_WORKER_PROXIED,  /* Orlop's API, behind a proxy that terminates TLS */
+    HTTP_WORKER_WEBHOOKS, /* only the webhooks of Git sources, behind such a proxy */
+};
+
 struct desk_config {
     uv_loop_t *loop;
     struct bus *bus;
     const char *dir;     /* root-only, except for the directory that holds SOCKET */
     const char *socket;  /* client socket below DIR; open to any process that can reach it */
     const int *listener; /* optional listening socket to use instead; ownership is taken */
-    bool own_api;        /* the worker speaks Orlop's HTTP API, not Docker's */
+    enum http_worker_api api;
     const char *cgroup_parent, *cgroup; /* that the worker joins; NULL: none */
     bool yields;                        /* without a cgroup: run at the lowest CPU priority */
     const struct bus_conn_ops

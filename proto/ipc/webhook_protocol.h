@@ -23,7 +23,7 @@ enum {
 
 struct webhook_post {
     char url[WEBHOOK_URL_MAX];
-    char headers[WEBHOOK_HEADERS][128];             /* the first empty one ends them */
+    char headers[WEBHOOK_HEADERS][128];            /* the first empty one ends them */
     char authorization[WEBHOOK_AUTHORIZATION_MAX]; /* that header's value; "": none */
     char body[WEBHOOK_BODY_MAX];
 };

@@ -8,13 +8,14 @@
 #include "method.h"
 #include "sched.h"
 
-struct describe;     /* api/describe.h */
-struct plan;         /* plan/plan.h */
-struct problem_sink; /* problems/derive.h */
-struct app_facts;    /* problems/derive.h */
-struct scope;        /* api/scope.h */
-struct strv;         /* proto/base/str.h */
-struct why;          /* api/why.h */
+struct describe;       /* api/describe.h */
+struct http_published; /* listeners/http_port.h */
+struct plan;           /* plan/plan.h */
+struct problem_sink;   /* problems/derive.h */
+struct app_facts;      /* problems/derive.h */
+struct scope;          /* api/scope.h */
+struct strv;           /* proto/base/str.h */
+struct why;            /* api/why.h */
 
 struct feature {
     const struct method_binding *methods; /* ends with a zeroed row */
@@ -87,6 +88,9 @@ struct feature {
     bool (*why_task)(struct why *w, const struct task *t);
     void (*why_service)(struct why *w, const struct service *svc);
     void (*why_app)(struct why *w, const struct app *a);
+
+    /* Fills in the zeroed RET if proxies publish the HTTP API. Called after every change of the state. */
+    void (*published_http)(const struct sched *s, struct http_published *ret);
 
     /* Node views (session/view.h); 0 or -ENOMEM. OUT may borrow from the state and from A. */
     uint64_t (*view_version)(const struct state *s); /* log index of VIEW_NODE's last change */

@@ -20,12 +20,18 @@
 #include "proto/identity/token.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/bearer.h"
+#include "scheduler/core/feature.h"
 #include "server_cert.h"
 
 enum {
     WATCH_MS = 1000,
     REPLICATION_GRACE_MS = 10000, /* time for a new token to replicate to this follower */
     PEM_MAX = 64 << 10,
+};
+
+struct proxied_port {
+    struct http_worker *worker; /* NULL: closed */
+    struct err error;           /* why it cannot be opened */
 };
 
 struct http_port {
@@ -38,6 +44,9 @@ struct http_port {
     struct http_worker *plain; /* NULL: none */
     uint16_t port;
     bool tried;
+
+    struct proxied_port proxied[OWN_ROUTES];
+    struct timer proxied_retry;
 
     struct http_worker *secure; /* NULL: none */
     uint16_t tls_port;
@@ -119,18 +128,28 @@ static void on_worker_request(void *ctx, struct bus_conn *c, struct bus_stream *
         api_conn_ops.request(p->sched, c, stream, method, body, len);
 }
 
+/* This holds even if the worker, which parses requests from the internet, is compromised. */
+static void on_webhook_worker_request(void *ctx, struct bus_conn *c, struct bus_stream *stream,
+                                      uint32_t method, const uint8_t *body, size_t len) {
+    if (method == ORLOP__SOURCE_METHOD__SOURCE_HOOK)
+        on_worker_request(ctx, c, stream, method, body, len);
+    else
+        bus_fail(stream, -EPERM, "this port receives only webhooks");
+}
+
 /* Takes ownership of LISTENER. If it is NULL, connections arrive through http_worker_connect. */
-static int open_worker(struct http_port *p, const char *dir, const int *listener,
-                       struct http_worker **ret, struct err *err) {
+static int open_worker(struct http_port *p, enum http_worker_api api, const char *dir,
+                       const int *listener, struct http_worker **ret, struct err *err) {
     static const struct bus_conn_ops ops = {.request = on_worker_request};
+    static const struct bus_conn_ops webhook_ops = {.request = on_webhook_worker_request};
     static const struct bus_peer anonymous = {.uid = (uid_t) -1, .bears = true};
     const struct desk_config c = {.loop = p->sched->loop,
                                   .bus = p->sched->bus,
                                   .dir = dir,
                                   .socket = "clients.sock",
                                   .listener = listener,
-                                  .own_api = true,
-                                  .ops = &ops,
+                                  .api = api,
+                                  .ops = api == HTTP_WORKER_WEBHOOKS ? &webhook_ops : &ops,
                                   .ctx = p,
                                   .as = &anonymous};
     return http_worker_open(&c, ret, err);
@@ -174,7 +193,7 @@ static int listen_plain(struct http_port *p, struct err *err) {
                        "ports %d to %d on 127.0.0.1 are in use; set ORLOP_HTTP to a free port",
                        HTTP_PORT_LOWEST, HTTP_PORT_DEFAULT);
     if (fd < 0) return err_set(err, fd, "cannot listen on 127.0.0.1:%u", port);
-    r = open_worker(p, dir, &fd, &p->plain, err);
+    r = open_worker(p, HTTP_WORKER_ORLOP, dir, &fd, &p->plain, err);
     if (r < 0) return r;
     p->port = port;
     log_info("http.port", "address=127.0.0.1:%u", port);
@@ -196,9 +215,47 @@ static bool needs_http_port(const struct state *s) {
     return false;
 }
 
+/* --- behind this node's proxy ----------------------------------------------------------------- */
+
+static void find_published(const struct sched *s, struct http_published *ret) {
+    *ret = (struct http_published){0};
+    feature_each (f, published_http) f->published_http(s, ret);
+}
+
+static int listen_proxied(struct http_port *p, enum own_route kind, struct err *err) {
+    const bool is_api = kind == OWN_ROUTE_API;
+    char dir[PATHS_FULL_MAX];
+    paths_run(&p->sched->paths, is_api ? "http-proxied" : "http-webhooks", dir);
+    const int r = fd_mkdirs(AT_FDCWD, dir, 0700);
+    if (r < 0) return err_set(err, r, "cannot create %s", dir);
+    const int fd = listen_on_loopback(own_route_port(kind));
+    if (fd < 0) return err_set(err, fd, "cannot listen on 127.0.0.1:%u", own_route_port(kind));
+    return open_worker(p, is_api ? HTTP_WORKER_PROXIED : HTTP_WORKER_WEBHOOKS, dir, &fd,
+                       &p->proxied[kind].worker, err);
+}
+
+static void sync_proxied_ports(void *ctx) {
+    struct http_port *p = ctx;
+    struct http_published published;
+    find_published(p->sched, &published);
+    for (enum own_route kind = 0; kind < OWN_ROUTES; kind++) {
+        struct proxied_port *port = &p->proxied[kind];
+        struct err err = {0};
+        if (port->worker && !published.listens[kind])
+            http_worker_close(steal_ptr(&port->worker), false);
+        if (!port->worker && published.listens[kind] && listen_proxied(p, kind, &err) < 0) {
+            if (!port->error.code)
+                log_error("http.port", "err=\"%s\" next=\"retry every second\"", err.text);
+            timer_start(&p->proxied_retry, p->sched->loop, WATCH_MS, sync_proxied_ports, p);
+        }
+        port->error = err;
+    }
+}
+
 static void on_state_changed(struct sched_waiter *w) {
     struct http_port *p = container_of(w, struct http_port, waiter);
     if (!p->tried && needs_http_port(&p->sched->state)) open_plain(p);
+    if (!timer_active(&p->proxied_retry)) sync_proxied_ports(p);
     if (!list_empty(&p->leases)) end_streams_of_invalid_tokens(p);
 }
 
@@ -349,7 +406,7 @@ static int listen_secure(struct http_port *p, const char *setting, struct err *e
     if (r < 0) return err_set(err, r, "cannot create %s", dir);
     auto_fd int fd = listen_everywhere(port);
     if (fd < 0) return err_set(err, fd, "cannot listen on port %u", port);
-    r = open_worker(p, dir, NULL, &p->secure, err);
+    r = open_worker(p, HTTP_WORKER_ORLOP, dir, NULL, &p->secure, err);
     if (r < 0) return r;
     p->listener = steal_fd(&fd);
     p->tls_port = port;
@@ -359,7 +416,7 @@ static int listen_secure(struct http_port *p, const char *setting, struct err *e
     return 0;
 }
 
-/* --- both ports ------------------------------------------------------------------------------- */
+/* --- all ports -------------------------------------------------------------------------------- */
 
 /* Ends streams of expired tokens and timed-out handshakes. Resumes accepting after an error. */
 static void on_sweep_timer(void *ctx) {
@@ -386,6 +443,7 @@ struct http_port *http_port_new(struct sched *s) {
     if (!str_empty(getenv("ORLOP_HTTP")) || needs_http_port(&s->state)) open_plain(p);
     if (!str_empty(secure) && listen_secure(p, secure, &p->secure_error) < 0)
         log_port_error(&p->secure_error);
+    sync_proxied_ports(p);
     return p;
 }
 
@@ -407,6 +465,13 @@ void http_port_handle_open(struct sched *s, struct bus_stream *stream,
     if (p->secure && !has_certificate)
         m.trouble = (char *) (uintptr_t) "HTTPS has no certificate; run 'orlop init' first";
     if (p->plain_error.code) m.trouble = p->plain_error.text;
+
+    struct http_published published;
+    find_published(s, &published);
+    m.api_url = published.api_url;
+    m.webhook_url = published.webhook_url;
+    for (enum own_route kind = 0; kind < OWN_ROUTES; kind++)
+        if (p->proxied[kind].error.code) m.trouble = p->proxied[kind].error.text;
     bus_respond_pb(stream, &m.base);
 }
 
@@ -428,6 +493,9 @@ void http_port_close(struct http_port *p) {
     list_each_safe (it, &p->shaken) end_tls_client(list_entry(it, struct tls_client, link));
     if (p->plain) http_worker_close(p->plain, true);
     if (p->secure) http_worker_close(p->secure, true);
+    for (enum own_route kind = 0; kind < OWN_ROUTES; kind++)
+        if (p->proxied[kind].worker) http_worker_close(p->proxied[kind].worker, true);
+    timer_stop(&p->proxied_retry);
     timer_stop(&p->watch);
     if (p->secure)
         uv_close((uv_handle_t *) &p->accept_poll, on_port_closed);

@@ -223,8 +223,11 @@ static int print_webhook(struct cli *cli, struct client *c, const char *app, Orl
     printf("URL:    %s" SOURCE_HOOK_PATH "%s\nSecret: %s\n", d.url, app,
            render_printable(m->webhook_secret));
     if (str_starts(d.url, "http://127.") || strstr(d.url, "//127.0.0.1:"))
-        render_message("This address is local to the scheduler. For a Git server elsewhere, set "
-                       "ORLOP_HTTPS there, with a host name.");
+        render_message("This address is local to the scheduler. For a Git server elsewhere, run "
+                       "'orlop route set --webhook-host HOST'.");
+    else if (!d.published)
+        render_message("The Git server must trust this port's certificate. 'orlop route set "
+                       "--webhook-host HOST' gets one from your ACME server.");
     return EXIT_OK;
 }
 
@@ -297,7 +300,7 @@ static int source_ls(struct cli *cli, int argc, char **argv) {
                                       .request = &q.base,
                                       .fields = fields,
                                       .app = &q.app,
-.after = warn_of_status_errors};
+                                      .after = warn_of_status_errors};
     return list_run(cli, &verb, argc, argv);
 }
 

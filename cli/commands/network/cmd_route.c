@@ -95,6 +95,7 @@ struct routing_wish {
     struct route_acme_options acme;
     struct strv nodes, trusted_proxies, proxy_protocol;
     const char *server, *root, *email, *http, *https; /* NULL: unchanged */
+    const char *api_host, *webhook_host;              /* the same */
 };
 
 static char *copy_or_empty_if_none(struct arena *a, const char *text) {
@@ -147,6 +148,8 @@ static int apply_routing_options(const struct routing_wish *w, struct arena *a,
         to->acme_server = server;
     }
     if (w->email) to->acme_email = copy_or_empty_if_none(a, w->email);
+    if (w->api_host) to->api_host = copy_or_empty_if_none(a, w->api_host);
+    if (w->webhook_host) to->webhook_host = copy_or_empty_if_none(a, w->webhook_host);
     int r = parse_port_option("http-port", w->http, &to->http_port);
     if (!r) r = parse_port_option("https-port", w->https, &to->https_port);
     return !r && w->root ? read_acme_root_ca(w->root, a, to) : r;
@@ -170,6 +173,8 @@ static void print_routing_settings(const Orlop__RouteListAnswer *m) {
            *r->acme_root ? ", with a custom CA" : "", *r->acme_email ? "; e-mail: " : "",
            r->acme_email);
     route_acme_print(r);
+    if (*r->api_host) printf("API host: %s\n", render_printable(r->api_host));
+    if (*r->webhook_host) printf("webhook host: %s\n", render_printable(r->webhook_host));
     print_ranges("trusted proxies:", r->trusted_proxies, r->n_trusted_proxies);
     print_ranges("PROXY protocol from:", r->proxy_protocol, r->n_proxy_protocol);
 }
@@ -217,6 +222,8 @@ static int connect_and_update_routing(struct cli *cli, const struct routing_wish
     if (!r && w &&
         length_unless_none(&w->trusted_proxies) + length_unless_none(&w->proxy_protocol) > 0)
         r = client_require_feature(c, GATED_UPSTREAM_PROXIES);
+    if (!r && w && (w->api_host || w->webhook_host))
+        r = client_require_feature(c, GATED_OWN_ROUTES);
     if (!r) r = show_or_update_routing(c, w, &a);
     return r;
 }
@@ -235,6 +242,10 @@ static int route_set(struct cli *cli, int argc, char **argv) {
         ROUTE_ACME_OPTS(w.acme),
         {0, "http-port", "PORT", OPT_TEXT, &w.http, "HTTP port of the proxies (default 80)"},
         {0, "https-port", "PORT", OPT_TEXT, &w.https, "HTTPS port of the proxies (default 443)"},
+        {0, "api-host", "HOST", OPT_TEXT, &w.api_host,
+         "publish the API, the dashboard and webhooks there, or 'none'"},
+        {0, "webhook-host", "HOST", OPT_TEXT, &w.webhook_host,
+         "publish only the webhooks of Git sources there, or 'none'"},
         {0, "trusted-proxy", "CIDR", OPT_LIST, &w.trusted_proxies,
          "accept X-Forwarded-For and -Proto from it (repeatable), or 'none'"},
         {0, "proxy-protocol", "CIDR", OPT_LIST, &w.proxy_protocol,
@@ -247,7 +258,8 @@ static int route_set(struct cli *cli, int argc, char **argv) {
     if (!r) r = check_ranges("trusted-proxy", &w.trusted_proxies);
     if (!r) r = check_ranges("proxy-protocol", &w.proxy_protocol);
     bool any = w.trusted_proxies.n || w.proxy_protocol.n || route_acme_has_options(&w.acme) ||
-               w.nodes.n || w.server || w.root || w.email || w.http || w.https;
+               w.nodes.n || w.server || w.root || w.email || w.http || w.https || w.api_host ||
+               w.webhook_host;
     if (!r) r = connect_and_update_routing(cli, any ? &w : NULL);
     strv_fini(&w.nodes);
     strv_fini(&w.trusted_proxies);

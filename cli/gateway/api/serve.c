@@ -74,11 +74,11 @@ static const struct endpoint local_endpoints[] = {
 
 static bool secure;
 
-void serve_init_and_preload(int listener) {
+void serve_init_and_preload(int listener, const struct http_ops *ops) {
     int family = AF_INET;
     (void) getsockopt(listener, SOL_SOCKET, SO_DOMAIN, &family,
                       &(socklen_t){sizeof family}); /* on failure, assume no TLS */
-    secure = family == AF_UNIX;
+    secure = family == AF_UNIX || ops->proxied;
     www_load();
     zone_file_preload_all();
 }
@@ -237,6 +237,10 @@ static void authenticate_e2b_control(struct call *c, struct http_auth_headers h)
     explicit_bzero(bearer, sizeof bearer);
 }
 
+static bool is_webhook(const struct http_request *r) {
+    return str_eq(http_method(r), "POST") && str_starts(http_path(r), SOURCE_HOOK_PATH);
+}
+
 static void route_request(struct call *c) {
     const struct http_request *r = c->http;
     const struct http_auth_headers h = {
@@ -251,7 +255,7 @@ static void route_request(struct call *c) {
     if (e2b) c->refuse = e2b_refuse;
     if (e2b_is_guest_call(r)) {
         e2b_relay(c); /* its credentials are in the request, so no origin can misuse any */
-    } else if (post && str_starts(http_path(r), SOURCE_HOOK_PATH)) {
+    } else if (is_webhook(r)) {
         source_hook_forward(c); /* a webhook also carries its own credentials */
     } else if (!secure && !http_auth_is_loopback(h.host)) {
         call_fail(c, &(struct err){-EPERM,
@@ -282,6 +286,19 @@ static void on_api_request(void *ctx, struct http_request *http) {
     call_begin(o, http, "", route_request);
 }
 
+static void route_webhook_request(struct call *c) {
+    if (is_webhook(c->http))
+        source_hook_forward(c);
+    else
+        reply_error_with_status(c, 404, -ENOENT, "no such endpoint");
+}
+
+static void on_webhook_request(void *ctx, struct http_request *http) {
+    struct orlop *o = ctx;
+    o->refuse = reply_send_error;
+    call_begin(o, http, "", route_webhook_request);
+}
+
 static bool is_upload(const struct http_request *r) {
     struct endpoint e;
     const struct api_call *what = find_call(http_path(r), &e);
@@ -306,3 +323,16 @@ const struct http_ops serve_ops = {.request = on_api_request,
                                    .headers = security_headers,
                                    .strangers = true,
                                    .complain = reply_format_error};
+
+const struct http_ops serve_proxied_ops = {.request = on_api_request,
+                                           .streams = is_upload,
+                                           .headers = security_headers,
+                                           .strangers = true,
+                                           .proxied = true,
+                                           .complain = reply_format_error};
+
+const struct http_ops serve_webhook_ops = {.request = on_webhook_request,
+                                           .headers = security_headers,
+                                           .strangers = true,
+                                           .proxied = true,
+                                           .complain = reply_format_error};

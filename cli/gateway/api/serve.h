@@ -9,9 +9,10 @@
 enum { SERVE_OF_TENANT = 128, SERVE_OF_VIEWERS = 1024, SERVE_LOGIN_MAX = 1024 };
 enum { SERVE_SMALL_BODY = 4096 }; /* viewers' larger bodies are rate-limited */
 
-/* Call before dropping privileges. Clients of a non-TCP LISTENER have arrived through TLS. */
-void serve_init_and_preload(int listener);
+/* Call before dropping privileges. Clients of a non-TCP LISTENER, and those of a proxy, have arrived through TLS. */
+void serve_init_and_preload(int listener, const struct http_ops *ops);
 
-extern const struct http_ops serve_ops; /* ctx: struct orlop */
+/* Their ctx is a struct orlop. The last two are for clients behind a route's proxy. */
+extern const struct http_ops serve_ops, serve_proxied_ops, serve_webhook_ops;
 
 #endif

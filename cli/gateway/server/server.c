@@ -112,6 +112,9 @@ static void respond(struct http_request *r, unsigned status, const char *type, u
                                                                read_response_body, r, NULL);
     if (r->response && r->input)
         (void) MHD_add_response_header(r->response, "Upgrade", r->websocket ? "websocket" : "tcp");
+    if (r->response && !r->input && r->server->ops->proxied &&
+        MHD_add_response_header(r->response, "Connection", "close") != MHD_YES)
+        r->broken = true;
     for (const char *const(*h)[2] = r->server->ops->headers;
          r->response && !r->omits_common_headers && (*h)[0]; h++)
         /* The header is omitted if memory runs out. */

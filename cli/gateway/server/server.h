@@ -45,6 +45,9 @@ struct http_ops {
     const char *const (*headers)[2]; /* sent with every response; ends with a NULL name */
     /* The listener is public TCP, where a half-close looks like a disconnect and is treated as one. */
     bool strangers;
+    /* Each connection serves one request. The proxy would otherwise reuse it for another client, which would inherit
+     * its authentication and its group's limits. */
+    bool proxied;
     /* Formats the server's own errors as JSON. NULL: use Docker's format. */
     void (*complain)(struct buf *to, const char *sentence);
 };

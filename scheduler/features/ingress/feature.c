@@ -2,6 +2,7 @@
 /* The ingress feature: HTTP routes to services, and their certificates. */
 
 #include "certificates.h"
+#include "own_routes.h"
 #include "proto/validate/route_options.h"
 #include "route_status.h"
 #include "scheduler/api/why.h"
@@ -124,7 +125,10 @@ static void report_proxy_problem(const struct problem_sink *to, struct describe 
     const struct node *n = state_node(d->s, node);
     if (n && !n->up) return; /* reported as node.down */
     const char *trouble = describe_proxy_trouble(d, node);
-    if (!trouble || !routes_each(d->s, is_route_of_active_service, NULL)) return;
+    if (!trouble) return;
+    if (!own_hosts_exist(ingress_settings(d->s)->routing) &&
+        !routes_each(d->s, is_route_of_active_service, NULL))
+        return;
     const struct agents_proxy *p = agents_proxy_of(d->agents, node);
     const struct finding f = {
         .kind = n && !(p && p->idx) ? PROBLEM_PROXY_DOWN : PROBLEM_PROXY_DEGRADED,
@@ -134,12 +138,32 @@ static void report_proxy_problem(const struct problem_sink *to, struct describe 
     problem_report(to, f, "the proxy on node %s: %s", node, trouble);
 }
 
+/* The apps keep working without these routes, so their failure is only a warning. */
+static void report_own_route_problems(const struct problem_sink *to, struct describe *d) {
+    char *broken = NULL, *expiring = NULL;
+    for (enum own_route kind = 0; kind < OWN_ROUTES; kind++) {
+        if (!*own_host(ingress_settings(d->s)->routing, kind)) continue;
+        const Orlop__RouteInfo *m = describe_own_route(d, kind);
+        if (!m || !*m->trouble) continue;
+        char **list = str_starts(m->trouble, ROUTE_EXPIRY_TEXT) ? &expiring : &broken;
+        *list = route_join_faults(d, *list, describe_printf(d, "%s: %s", m->url, m->trouble));
+    }
+
+    const struct finding unavailable = {.kind = PROBLEM_ROUTE_UNAVAILABLE,
+                                        .severity = PROBLEM_WARNING,
+                                        .delay_ms = PROBLEM_STARTUP_MS};
+    if (broken) problem_report(to, unavailable, "%s", broken);
+    if (expiring)
+        problem_report(to, (struct finding){.kind = PROBLEM_ROUTE_CERTIFICATE}, "%s", expiring);
+}
+
 static void report_proxy_problems(struct sched *s, const struct problem_sink *to) {
     const Orlop__Routing *r = ingress_settings(&s->state)->routing;
     struct describe d;
     if (!r->n_nodes) return;
     describe_init(&d, s);
     for (size_t i = 0; i < r->n_nodes; i++) report_proxy_problem(to, &d, r->nodes[i]);
+    report_own_route_problems(to, &d);
     arena_fini(&d.arena);
 }
 
@@ -179,6 +203,7 @@ const struct feature ingress_feature = {
     .service_progress = add_route_status_notes,
     .app_problems = report_app_route_problems,
     .cluster_problems = report_cluster_problems,
+    .published_http = own_routes_describe_listeners,
     .why_service = explain_routes,
     .view_version = view_proxy_version,
     .view_node = view_proxy,

@@ -4,6 +4,7 @@
 #include "proto/base/mem.h"
 #include "proto/model/state_version.h"
 #include "state/ingress_config.h"
+#include "state/own_hosts.h"
 #include "state/routes.h"
 
 /* Intervals between checks. The limits are those of RFC 9773, 4.3.2. */
@@ -22,14 +23,15 @@ struct check_search {
     const char *host;
 };
 
-static bool find_host_due_for_check(void *ctx, struct service *svc, const Orlop__Route *r) {
-    struct check_search *search = ctx;
-    const int64_t *next_ms = map_get(&search->info->next_check, r->host);
-    if ((next_ms && *next_ms > search->now_ms) || !ingress_needs_certificate(svc, r) ||
-        !ingress_acme_certificate(svc->app->state, r->host))
-        return false;
-    search->host = r->host;
+static bool select_if_due(struct check_search *search, const struct state *s, const char *host) {
+    const int64_t *next_ms = map_get(&search->info->next_check, host);
+    if ((next_ms && *next_ms > search->now_ms) || !ingress_acme_certificate(s, host)) return false;
+    search->host = host;
     return true;
+}
+
+static bool find_host_due_for_check(void *ctx, struct service *svc, const Orlop__Route *r) {
+    return ingress_needs_certificate(svc, r) && select_if_due(ctx, svc->app->state, r->host);
 }
 
 const char *renewal_info_next_due_host(struct renewal_info *r, const struct state *s,
@@ -39,6 +41,9 @@ const char *renewal_info_next_due_host(struct renewal_info *r, const struct stat
     if (r->ver != ingress_settings_version(s) || map_len(&r->next_check) > INGRESS_CERTIFICATES_MAX)
         renewal_info_reset(r);
     r->ver = ingress_settings_version(s);
+    for (enum own_route kind = 0; kind < OWN_ROUTES; kind++)
+        if (select_if_due(&search, s, own_host(ingress_settings(s)->routing, kind)))
+            return search.host;
     if (s->rules >= RULES_ACME) (void) routes_each(s, find_host_due_for_check, &search);
     return search.host;
 }

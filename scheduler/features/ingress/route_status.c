@@ -6,6 +6,7 @@
 
 #include "certificate_status.h"
 #include "forward_auth.h"
+#include "own_routes.h"
 #include "proto/base/mem.h"
 #include "proto/codec/list_limit.h"
 #include "proto/identity/cert.h"
@@ -215,6 +216,32 @@ Orlop__RouteInfo *describe_route(struct describe *d, const struct service *svc,
     return d->arena.exhausted ? NULL : m;
 }
 
+/* --- Orlop's own routes ---------------------------------------------------------------------- */
+
+/* Counts in *RET_SERVING the proxies that serve them. */
+static char *own_route_trouble(struct describe *d, uint32_t *ret_serving) {
+    const Orlop__Routing *r = ingress_settings(d->s)->routing;
+    for (size_t i = 0; i < r->n_nodes; i++)
+        *ret_serving +=
+            own_hosts_are_served_on(d->s, r->nodes[i]) && !describe_proxy_trouble(d, r->nodes[i]);
+    return *ret_serving ? NULL : describe_printf(d, "no proxy on a scheduler's node serves it");
+}
+
+Orlop__RouteInfo *describe_own_route(struct describe *d, enum own_route kind) {
+    static char names[OWN_ROUTES][16] = {
+        [OWN_ROUTE_API] = "(api)", [OWN_ROUTE_WEBHOOKS] = "(webhooks)"};
+    Orlop__RouteInfo *m = arena_alloc(&d->arena, sizeof *m);
+    if (!m) return NULL;
+    orlop__route_info__init(m);
+    m->service = names[kind];
+    if (!(m->route = own_route_new(d->s, kind, &d->arena))) return NULL;
+    m->url = url_of(d, m->route);
+    char *trouble = own_route_trouble(d, &m->serving);
+    trouble = route_join_faults(d, trouble, certificate_status(d, NULL, m));
+    if (trouble) m->trouble = trouble;
+    return d->arena.exhausted ? NULL : m;
+}
+
 /* --- `up` and `why` -------------------------------------------------------------------------- */
 
 static void add_proxy_lines(struct describe *d, struct route_lines *l, bool of_tenant) {
@@ -275,10 +302,19 @@ struct route_listing {
 /* Returns true, which stops the iteration, if memory runs out. */
 static bool list_route(void *ctx, struct service *svc, const Orlop__Route *r) {
     struct route_listing *l = ctx;
-    if (!names_app(l->app, svc->app->name) || l->m.n_routes == ROUTES_MAX) return false;
+    if (!names_app(l->app, svc->app->name) || l->m.n_routes == ROUTES_MAX + OWN_ROUTES)
+        return false;
     Orlop__RouteInfo *m = describe_route(&l->d, svc, r, count_serving(svc));
     l->m.routes[l->m.n_routes++] = m;
     return l->d.arena.exhausted || !m;
+}
+
+static bool list_own_routes(struct route_listing *l) {
+    for (enum own_route kind = 0; !*l->app && kind < OWN_ROUTES; kind++) {
+        if (!*own_host(ingress_settings(l->d.s)->routing, kind)) continue;
+        if (!(l->m.routes[l->m.n_routes++] = describe_own_route(&l->d, kind))) return false;
+    }
+    return true;
 }
 
 static bool list_proxies(struct describe *d, Orlop__RouteListAnswer *m) {
@@ -299,8 +335,8 @@ void api__route_list(struct sched *s, struct bus_stream *stream, const ProtobufC
     const Orlop__RouteListRequest *r = (const void *) req;
     struct route_listing l = {.app = r->app, .m = ORLOP__ROUTE_LIST_ANSWER__INIT};
     describe_init(&l.d, s);
-    l.m.routes = arena_alloc(&l.d.arena, ROUTES_MAX * sizeof *l.m.routes);
-    if (l.m.routes && !routes_each(&s->state, list_route, &l) &&
+    l.m.routes = arena_alloc(&l.d.arena, (ROUTES_MAX + OWN_ROUTES) * sizeof *l.m.routes);
+    if (l.m.routes && list_own_routes(&l) && !routes_each(&s->state, list_route, &l) &&
         (tenant_of(r->app).set || list_proxies(&l.d, &l.m))) {
         LIST_TRUNCATE(&l.m, routes, LIST_FIRST);
         bus_respond_pb(stream, &l.m.base);

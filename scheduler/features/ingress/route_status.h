@@ -3,6 +3,7 @@
 #ifndef ORLOP_SCHEDULER_FEATURES_INGRESS_ROUTE_STATUS_H
 #define ORLOP_SCHEDULER_FEATURES_INGRESS_ROUTE_STATUS_H
 
+#include "proto/model/own_routes.h"
 #include "scheduler/api/describe.h"
 #include "scheduler/core/method.h"
 
@@ -27,6 +28,8 @@ const char *describe_proxy_trouble(struct describe *d, const char *node);
 /* SERVING is the number of replicas that receive requests. NULL: out of memory. */
 Orlop__RouteInfo *describe_route(struct describe *d, const struct service *svc,
                                  const Orlop__Route *r, uint32_t serving);
+/* The same for a published route to Orlop's own API. */
+Orlop__RouteInfo *describe_own_route(struct describe *d, enum own_route kind);
 /* One line for each route of SVC and each failing proxy. False: out of memory. */
 bool describe_routes(struct describe *d, const struct service *svc, struct route_lines *ret);
 /* Expiry as Unix time; 0 if the route has no certificate. */

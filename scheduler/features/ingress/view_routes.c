@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "forward_auth.h"
+#include "own_routes.h"
 #include "proto/base/mem.h"
 #include "scheduler/features/ingress/state/ingress_config.h"
 #include "scheduler/features/ingress/state/routes.h"
@@ -36,7 +37,7 @@ int view_proxy(const struct node *node, struct arena *a, Orlop__Wanted *out) {
         ret->thumbprint = m->thumbprint;
         ret->challenge_token = m->challenge_token;
     }
-    return 0;
+    return own_routes_add_to_view(node->state, a, ret);
 }
 
 /* Returns BEFORE's version of R if its backend port or protocol differs, otherwise NULL. */

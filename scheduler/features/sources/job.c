@@ -107,7 +107,7 @@ static int start_worker(struct source_job *j, const struct source_job_options *o
     auto_free char *socket = mem_printf("%s/%s.sock", directory, app);
     m.settings = o->source->settings;
     Orlop__SourceCredentials git = *o->source->credentials;
-    git.n_logins = 0; /* the scheduler adds them to the worker's requests */
+    git.n_logins = 0;                /* the scheduler adds them to the worker's requests */
     git.status_token = (char[]){""}; /* only the scheduler reports statuses */
     m.credentials = &git;
     m.directory = mount_point;

@@ -27,7 +27,8 @@ enum {
     SYNCS_MAX = 16,         /* waiting clients of one source */
     TRIGGER_PAUSE_MS = 250, /* between the polls of a source, however many webhooks arrive */
     STALE_MIN_MS = 5 * 60 * 1000,
-    RETRY_MS = 15 * 60 * 1000, /* then a commit that keeps failing is rejected, except in an outage */
+    RETRY_MS =
+        15 * 60 * 1000, /* then a commit that keeps failing is rejected, except in an outage */
     ID_MAX = 65,
     REF_MAX = 256,
 };
@@ -109,7 +110,8 @@ static const char *state_of_jobs(const struct watch *w, const Orlop__StoredSourc
 }
 
 static const char *state_of_release(struct sched *s, const struct watch *w,
-                                    const Orlop__StoredSource *m, char detail[static ERR_TEXT_MAX]) {
+                                    const Orlop__StoredSource *m,
+                                    char detail[static ERR_TEXT_MAX]) {
     static const char *const states[] = {[COMMIT_ROLLING_OUT] = "rolling-out",
                                          [COMMIT_SERVES] = "current",
                                          [COMMIT_DEGRADED] = "degraded",
@@ -200,7 +202,8 @@ static void on_client_timeout(void *ctx) {
 /* While a deployment backs off, polls keep their interval, so that a new commit is not delayed. */
 static int64_t next_cycle_ms(const struct watch *w, const Orlop__StoredSource *m) {
     /* The jitter spreads the polls of sources that a new leader has started together. */
-    const int64_t jitter_ms = (int64_t) (os_random_nonblocking() % (uint64_t) (interval_ms(m) / 10));
+    const int64_t jitter_ms =
+        (int64_t) (os_random_nonblocking() % (uint64_t) (interval_ms(m) / 10));
     const int64_t poll_ms =
         w->ended_ms + source_poll_delay_ms(interval_ms(m), w->poll_failures) - jitter_ms;
     return w->retry_ms > w->ended_ms ? MIN(poll_ms, w->retry_ms) : poll_ms;
@@ -342,7 +345,8 @@ static void on_polled(void *ctx, Orlop__SourceResult *result) {
 static void retry_deployment_later(struct watch *w, const char *error) {
     const Orlop__StoredSource *m = sources_find(&w->sched->state, w->app);
     w->deploy_failures++;
-    if (m) w->retry_ms = clock_mono_ms() + source_deploy_delay_ms(interval_ms(m), w->deploy_failures);
+    if (m)
+        w->retry_ms = clock_mono_ms() + source_deploy_delay_ms(interval_ms(m), w->deploy_failures);
     fail_poll_cycle(w, error);
 }
 

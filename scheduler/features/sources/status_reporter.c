@@ -9,6 +9,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/validate/source_status.h"
+#include "scheduler/features/ingress/own_routes.h"
 #include "scheduler/features/webhooks/sender.h"
 #include "scheduler/state/rows.h"
 #include "state/sources.h"
@@ -66,7 +67,9 @@ static int start_report(struct channel *c, const Orlop__StoredSource *m, struct 
 
     auto_free struct webhook_post *post = mem_alloc(sizeof *post);
     if (!post) return err_say(err, -ENOMEM, "out of memory");
-    if (!status_request_build(m, &c->sending, "", post))
+    char dashboard[HTTP_PUBLISHED_URL_MAX];
+    if (!status_request_build(m, &c->sending, own_routes_api_url(&c->sched->state, dashboard),
+                              post))
         r = err_say(err, -ENOMEM, "out of memory");
     else if (*ca)
         r = sender_post_with_ca(c->sender, post, ca, err);

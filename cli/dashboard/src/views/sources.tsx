@@ -139,6 +139,7 @@ export function OneSource({ app }: { app: string }) {
             ["Deployed commit", commitText(source.deployed)],
             ["Checked", ago(source.checked_unix_ms)],
             ["Credential", source.credential],
+            ["Commit statuses", [settings?.status_provider, source.status_error].filter(Boolean).join(": ")],
             ["Builds", settings?.allow_build ? "allowed" : "not allowed"],
             ["Added by", source.user],
           ]}

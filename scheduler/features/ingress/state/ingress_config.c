@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "acme_settings.h"
+#include "own_hosts.h"
 #include "proto/base/backoff.h"
 #include "proto/base/mem.h"
 #include "proto/identity/route_cert.h"
@@ -34,7 +35,9 @@ const Orlop__StoredRouting *ingress_settings(const struct state *s) {
                                    .acme_server = none,
                                    .acme_root = none,
                                    .acme_eab_id = none,
-                                   .acme_email = none};
+                                   .acme_email = none,
+                                   .api_host = none,
+                                   .webhook_host = none};
     static const Orlop__StoredRouting unsaid = {
         PROTOBUF_C_MESSAGE_INIT(&orlop__stored_routing__descriptor), .routing = &usual,
         .thumbprint = none, .challenge_token = none};
@@ -67,6 +70,7 @@ static int check_settings(const Orlop__StoredRouting *m, struct err *why) {
         return err_say(why, -EINVAL, "HTTP and HTTPS need a port each, from 1 to 65535");
     int e = route_check_ip_ranges(r->trusted_proxies, r->n_trusted_proxies, why);
     if (!e) e = route_check_ip_ranges(r->proxy_protocol, r->n_proxy_protocol, why);
+    if (!e) e = own_hosts_check(r, why);
     return e ? e : acme_settings_check(m, why);
 }
 
@@ -84,7 +88,7 @@ static int check_requested_settings(const struct state *s, const Orlop__StoredRo
             if (str_eq(node, m->routing->nodes[k]))
                 e = err_say(why, -EINVAL, "node %s is named twice", node);
     }
-    return e;
+    return e ? e : own_hosts_check_unused(s, m->routing, why);
 }
 
 int ingress_admit_settings(const struct state *s, const Orlop__RouteSetRequest *r,
@@ -100,6 +104,7 @@ int ingress_admit_settings(const struct state *s, const Orlop__RouteSetRequest *
         (m.routing->n_trusted_proxies || m.routing->n_proxy_protocol))
         e = err_say(why, -ENOTSUP,
                     "some schedulers do not support upstream proxies: upgrade them all first");
+    if (!e) e = own_hosts_admit(s, m.routing, why);
     if (e < 0 || !*m.routing->acme_root) return e;
     e = route_cert_check_root(m.routing->acme_root, why);
     return e < 0 ? err_wrap(why, e, "root certificate of the ACME server") : 0;
@@ -203,8 +208,13 @@ static bool select_if_more_urgent(void *ctx, struct service *svc, const Orlop__R
 const char *ingress_next_host_to_order(const struct state *s, int64_t now_ms,
                                        char turn[static TENANT_NAME_MAX]) {
     struct most_due d = {.s = s, .now_ms = now_ms, .turn = turn, .tenant = ""};
-    if (*ingress_settings(s)->routing->acme_server)
-        (void) routes_each(s, select_if_more_urgent, &d);
+    const Orlop__Routing *settings = ingress_settings(s)->routing;
+    if (!*settings->acme_server) return NULL;
+    for (enum own_route kind = 0; kind < OWN_ROUTES; kind++) {
+        const char *host = own_host(settings, kind);
+        if (*host && ingress_certificate_due_ms(s, host) <= now_ms) return host;
+    }
+    (void) routes_each(s, select_if_more_urgent, &d);
     if (*d.tenant) snprintf(turn, TENANT_NAME_MAX, "%s", d.tenant);
     return d.host;
 }
@@ -248,7 +258,7 @@ static int drop_unused_certificate(struct state *s) {
     const char *host;
     bool failed = routes_each(s, collect_host, &hosts);
     for (size_t i = 0; !failed && map_next(&s->routing->certificates, &i, &host, NULL);) {
-        if (map_get(&hosts, host)) continue;
+        if (map_get(&hosts, host) || own_hosts_include(s->routing->m->routing, host)) continue;
         free_certificate(map_del(&s->routing->certificates, host));
         break;
     }
@@ -298,6 +308,8 @@ int apply__certificate(struct state *s, const Orlop__EntryCertificate *e, struct
     if (!r) r = store_certificate(s->routing, &m, why);
     if (r < 0) return r;
     if (e->pem.len) routes_mark_services_changed(s, e->host);
+    if (e->pem.len && own_hosts_include(s->routing->m->routing, e->host))
+        s->routing->view_ver = s->applied_idx;
     (void) routes_each(s, emit_certificate_event, (void *) (uintptr_t) e);
     return 0;
 }

@@ -21,7 +21,7 @@ enum {
 /* Never NULL, nor is its `routing`, whose ports are never 0. */
 const Orlop__StoredRouting *ingress_settings(const struct state *s);
 uint64_t ingress_settings_version(const struct state *s); /* idx of their last change */
-uint64_t ingress_view_ver(const struct state *s);         /* also counts a new challenge token */
+uint64_t ingress_view_ver(const struct state *s); /* also of a challenge token or own certificate */
 bool ingress_is_proxy(const struct state *s, const char *node);
 
 /* NULL if none was ever requested. Its `last` is never NULL. */

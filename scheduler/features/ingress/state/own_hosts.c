@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "own_hosts.h"
+
+#include <errno.h>
+
+#include "proto/base/str.h"
+#include "proto/model/setting_versions.h"
+#include "proto/validate/route.h"
+#include "scheduler/state/members.h"
+#include "scheduler/state/release_claims.h"
+
+bool own_hosts_include(const Orlop__Routing *r, const char *host) {
+    return *host && (str_eq(host, r->api_host) || str_eq(host, r->webhook_host));
+}
+
+bool own_hosts_are_served_on(const struct state *s, const char *node) {
+    const bool is_standalone = !s->n_members;
+    return is_standalone || state_member_on(s, node);
+}
+
+int own_hosts_check(const Orlop__Routing *r, struct err *why) {
+    int e = *r->api_host ? route_check_host(r->api_host, why) : 0;
+    if (!e && *r->webhook_host) e = route_check_host(r->webhook_host, why);
+    if (!e && *r->api_host && str_eq(r->api_host, r->webhook_host))
+        e = err_say(why, -EINVAL, "the API host also receives webhooks; give only --api-host");
+    return e;
+}
+
+/* The first of R's own hosts on which P has a route, or NULL. */
+static const char *find_own_host_in(const struct spec *p, const Orlop__Routing *r) {
+    for (size_t i = 0; p->has_routes && i < p->app->n_services; i++) {
+        const Orlop__Service *def = p->app->services[i];
+        for (size_t k = 0; k < def->n_routes; k++)
+            if (own_hosts_include(r, def->routes[k]->host)) return def->routes[k]->host;
+    }
+    return NULL;
+}
+
+int own_hosts_check_unused(const struct state *s, const Orlop__Routing *r, struct err *why) {
+    void *value;
+    for (size_t i = 0; own_hosts_exist(r) && map_next(&s->apps, &i, NULL, &value);) {
+        const struct app *a = value;
+        const struct spec *p;
+        for (size_t k = 0; !a->removing && (p = release_claim(a, k)); k++) {
+            const char *host = find_own_host_in(p, r);
+            if (host)
+                return err_say(why, -EADDRINUSE,
+                               "app %s has a route on %.100s; Orlop needs a host name of its own",
+                               a->name, host);
+        }
+    }
+    return 0;
+}
+
+int own_hosts_admit(const struct state *s, const Orlop__Routing *r, struct err *why) {
+    if (!own_hosts_exist(r)) return 0;
+    int e = gated_check_schedulers(GATED_OWN_ROUTES, s->rules, why);
+    if (!e && !*r->acme_server)
+        e = err_say(why, -EINVAL,
+                    "--api-host and --webhook-host need an ACME server for their certificates");
+
+    /* An older proxy would pass the requests, with their tokens, to a wildcard route. */
+    bool is_served = !r->n_nodes;
+    for (size_t i = 0; !e && i < r->n_nodes; i++) {
+        const struct node *n = state_node(s, r->nodes[i]);
+        if (n) e = gated_check_node(GATED_OWN_ROUTES, n->name, n->inventory->rules, why);
+        is_served |= own_hosts_are_served_on(s, r->nodes[i]);
+    }
+    if (!e && !is_served)
+        e = err_say(
+            why, -EINVAL,
+            "--api-host and --webhook-host need a proxy on a scheduler's node; add one with "
+            "--node");
+    return e;
+}

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The host names under which the proxies publish Orlop's own HTTP API (proto/model/own_routes.h). No app can have a
+ * route on such a host: its pages would share the dashboard's origin. Event loop only. */
+#ifndef ORLOP_SCHEDULER_FEATURES_INGRESS_STATE_OWN_HOSTS_H
+#define ORLOP_SCHEDULER_FEATURES_INGRESS_STATE_OWN_HOSTS_H
+
+#include "proto/model/own_routes.h"
+#include "scheduler/state/state.h"
+
+/* "": KIND is not published. */
+static inline char *own_host(const Orlop__Routing *r, enum own_route kind) {
+    return kind == OWN_ROUTE_API ? r->api_host : r->webhook_host;
+}
+static inline bool own_hosts_exist(const Orlop__Routing *r) {
+    return *r->api_host || *r->webhook_host;
+}
+bool own_hosts_include(const Orlop__Routing *r, const char *host);
+/* Whether the proxy on NODE can serve them, which needs a scheduler there. */
+bool own_hosts_are_served_on(const struct state *s, const char *node);
+
+/* The first checks R alone, the second also the routes of apps, and the third whether the cluster can serve R. */
+must_use int own_hosts_check(const Orlop__Routing *r, struct err *why);
+must_use int own_hosts_check_unused(const struct state *s, const Orlop__Routing *r,
+                                    struct err *why);
+must_use int own_hosts_admit(const struct state *s, const Orlop__Routing *r, struct err *why);
+
+#endif
