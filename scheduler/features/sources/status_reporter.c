@@ -93,9 +93,10 @@ static void advance_channel(struct channel *c, const Orlop__StoredSource *m) {
                                        .ctx = c};
     if (c->sender && clock_mono_ms() > c->deadline_ms) finish_report(c, &timed_out);
 
-    /* The source may have a new token, with which the status of its last run can be sent again. */
-    if (c->changed_idx != m->changed_idx && c->error.code) {
-        c->tracker.started = false;
+    /* The source may have a new token, which can succeed where the old one has failed or will fail. */
+    if (c->changed_idx != m->changed_idx && (c->error.code || c->sender)) {
+        end_sender(c);
+        status_tracker_report_again(&c->tracker);
         c->retry_ms = 0;
     }
     c->changed_idx = m->changed_idx;

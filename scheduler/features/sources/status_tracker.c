@@ -99,3 +99,8 @@ void status_tracker_mark_done(struct status_tracker *t, const struct status_repo
     struct tracked_commit *c = find_commit(t, report->commit);
     if (c) c->reported = report->status;
 }
+
+void status_tracker_report_again(struct status_tracker *t) {
+    for (size_t i = 0; i < t->n; i++) t->commits[i].reported = STATUS_NONE;
+    t->started = false;
+}

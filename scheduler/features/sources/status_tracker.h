@@ -35,5 +35,7 @@ void status_tracker_update(struct status_tracker *t, const struct status_facts *
 bool status_tracker_next(const struct status_tracker *t, struct status_report *ret);
 /* REPORT was delivered, or cannot be. */
 void status_tracker_mark_done(struct status_tracker *t, const struct status_report *report);
+/* Makes the tracked commits and that of the last run due again. */
+void status_tracker_report_again(struct status_tracker *t);
 
 #endif
