@@ -57,6 +57,7 @@ static int check_labels_keep_routes(const struct state *s, const struct app *a,
 static int prepare_routes(const struct state *s, const struct app *a, struct spec *p,
                           bool at_admission, struct err *why) {
     int e = routes_claim_for_revision(s, a, p, at_admission, why);
+    if (!e) e = own_hosts_check_revision(ingress_settings(s)->routing, p, why);
     if (!e && at_admission) e = check_labels_keep_routes(s, a, p, why);
     return !e && at_admission ? given_certificate_admit(s, p, why) : e;
 }

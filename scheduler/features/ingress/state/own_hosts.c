@@ -28,12 +28,18 @@ int own_hosts_check(const Orlop__Routing *r, struct err *why) {
 
 /* The first of R's own hosts on which P has a route, or NULL. */
 static const char *find_own_host_in(const struct spec *p, const Orlop__Routing *r) {
-    for (size_t i = 0; p->has_routes && i < p->app->n_services; i++) {
+    for (size_t i = 0; i < p->app->n_services; i++) {
         const Orlop__Service *def = p->app->services[i];
         for (size_t k = 0; k < def->n_routes; k++)
             if (own_hosts_include(r, def->routes[k]->host)) return def->routes[k]->host;
     }
     return NULL;
+}
+
+int own_hosts_check_revision(const Orlop__Routing *r, const struct spec *p, struct err *why) {
+    const char *host = find_own_host_in(p, r);
+    if (!host) return 0;
+    return err_say(why, -EADDRINUSE, "the host %.100s is reserved for Orlop itself", host);
 }
 
 int own_hosts_check_unused(const struct state *s, const Orlop__Routing *r, struct err *why) {

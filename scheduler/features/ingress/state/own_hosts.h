@@ -23,5 +23,8 @@ must_use int own_hosts_check(const Orlop__Routing *r, struct err *why);
 must_use int own_hosts_check_unused(const struct state *s, const Orlop__Routing *r,
                                     struct err *why);
 must_use int own_hosts_admit(const struct state *s, const Orlop__Routing *r, struct err *why);
+/* Checks that the revision P of an app has no route on these hosts. */
+must_use int own_hosts_check_revision(const Orlop__Routing *r, const struct spec *p,
+                                      struct err *why);
 
 #endif

@@ -3,8 +3,6 @@
 
 #include <errno.h>
 
-#include "ingress_config.h"
-#include "own_hosts.h"
 #include "proto/model/setting_versions.h"
 #include "proto/model/state_version.h"
 #include "proto/validate/route.h"
@@ -176,8 +174,6 @@ static int check_route_is_available(const struct claims *c, const Orlop__Service
                        "tenant %s must not have the host %.100s: it is given by `orlop tenant "
                        "update --host`",
                        app->tenant, r->host);
-    if (own_hosts_include(ingress_settings(c->s)->routing, r->host))
-        return err_say(why, -EADDRINUSE, "the host %.100s is reserved for Orlop itself", r->host);
     const char *holder = map_get(&c->taken, route_key(r, key));
     for (size_t i = 0; i < at; i++)
         if (route_same_place(r, d->routes[i])) holder = app->name;
