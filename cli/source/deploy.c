@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "ci_images.h"
 #include "cli/client/open.h"
 #include "cli/compose/pre_start.h"
 #include "cli/core/project.h"
@@ -25,6 +26,7 @@ struct outcome {
     bool changed;
     bool temporary; /* the failure is not caused by the commit */
     bool outage;    /* its cause is a registry that is unavailable */
+    bool awaits_image;
 };
 
 struct pipeline_run {
@@ -94,6 +96,18 @@ static int check_app_keeps_variables(struct client *c, const Orlop__App *app, bo
     return r;
 }
 
+static int get_images(const struct pipeline_run *run, const struct app_images *how, Orlop__App *app,
+                      struct arena *a) {
+    const int r = app_images_pull_or_build(how, app, a);
+    run->outcome->outage = r && image_pull_has_met_outage();
+    const bool may_wait = run->job->settings->image_wait_seconds && !run->outcome->outage;
+    if (!may_wait || (r && r != EXIT_MANIFEST)) return r;
+
+    const int checked = ci_images_check(how->client, how->project, app, run->commit->id,
+                                        &run->outcome->awaits_image);
+    return checked ? checked : r;
+}
+
 static int deploy_project(struct cli *cli, const struct pipeline_run *run,
                           struct compose_project *p) {
     static const struct strv all = {0};
@@ -117,15 +131,15 @@ static int deploy_project(struct cli *cli, const struct pipeline_run *run,
                                .no_build = !builds,
                                .pull_built = !builds}};
     if (!r) r = check_app_keeps_variables(c, app, &up.busy);
-    if (!r) r = app_images_pull_or_build(&up.images, app, &a);
+    if (!r) r = get_images(run, &up.images, app, &a);
     if (r) {
         run->outcome->temporary = r == EXIT_NOT_RUNNING || up.busy;
-        run->outcome->outage = image_pull_has_met_outage();
         return r;
     }
     r = up_write(c, &up, &(struct args){0}, app, &all, &keep, &a);
-    *run->outcome =
-        (struct outcome){up.revision, up.changed, r == EXIT_NOT_RUNNING || up.busy, false};
+    *run->outcome = (struct outcome){.revision = up.revision,
+                                     .changed = up.changed,
+                                     .temporary = r == EXIT_NOT_RUNNING || up.busy};
     return r;
 }
 
@@ -193,6 +207,7 @@ int deploy_checkout(struct source_worker *w, Orlop__SourceRun *run, struct err *
                                                ? "the deployment was killed, perhaps for its memory"
                                                : "the deployment has crashed"))
             : worker_find_error_in_log(w, causes);
+    if (outcome.awaits_image) return err_say(err, -EINPROGRESS, "%s", run->error);
     if (outcome.outage) return err_say(err, -EREMOTEIO, "%s", run->error);
     return outcome.temporary || r == JAIL_SETUP_FAILED ? err_say(err, -EAGAIN, "%s", run->error)
                                                        : 0;

@@ -110,6 +110,7 @@ static int deploy(struct source_worker *w, Orlop__SourceResult *result, struct e
     run->log = need(arena_strdup(&w->arena, log));
     result->run = run;
     result->outage = r == -EREMOTEIO;
+    result->awaits_image = r == -EINPROGRESS;
     return unusable ? 0 : r;
 }
 

@@ -42,7 +42,7 @@ int decrypt_via_worker(const char *data, size_t len, const char *input_type,
 bool decrypt_serve_request(struct source_worker *w, int channel);
 
 /* deploy.c. Sets RUN's result, revision and error. A negative errno: another attempt may succeed;
- * -EREMOTEIO: a registry is unavailable. */
+ * -EREMOTEIO: a registry is unavailable; -EINPROGRESS: CI has yet to push an image. */
 must_use int deploy_checkout(struct source_worker *w, Orlop__SourceRun *run, struct err *err);
 
 #endif

@@ -129,6 +129,7 @@ static const struct gate {
     [GATED_OWN_ROUTES] = {.name = "--api-host and --webhook-host",
                           .schedulers = RULES_OWN_ROUTES,
                           .nodes = RULES_OWN_ROUTES},
+    [GATED_IMAGE_WAIT] = {.name = "--wait-for-images", .schedulers = RULES_IMAGE_WAIT},
 };
 
 uint32_t gated_scheduler_version(enum gated_setting setting) {

@@ -41,6 +41,7 @@ enum gated_setting {
     GATED_DISPOSABLE,
     GATED_COMMIT_STATUS,
     GATED_OWN_ROUTES,
+    GATED_IMAGE_WAIT,
     GATED__COUNT,
 };
 

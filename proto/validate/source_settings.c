@@ -96,6 +96,12 @@ int source_settings_check(const Orlop__SourceSettings *m,
                        LIST_MAX, LIST_MAX, TEXT_MAX);
     if (m->every_seconds > SOURCE_EVERY_MAX_S)
         return err_say(why, -EINVAL, "a source is polled at least every 24 hours");
+    if (m->image_wait_seconds > SOURCE_EVERY_MAX_S)
+        return err_say(why, -EINVAL, "a source waits at most 24 hours for images");
+    if (m->image_wait_seconds && m->allow_build)
+        return err_say(why, -EINVAL,
+                       "a source either builds its images (--allow-build) or waits for them "
+                       "(--wait-for-images)");
     if (m->max_bytes && (m->max_bytes < 1 << 20 || m->max_bytes > UINT64_C(64) << 30))
         return err_say(why, -EINVAL, "the size limit is between 1 MiB and 64 GiB");
     return check_credentials(m->url, credentials, why);

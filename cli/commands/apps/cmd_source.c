@@ -2,7 +2,6 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <sys/param.h>
 
 #include "cli/client/dashboard.h"
 #include "cli/client/open.h"
@@ -150,7 +149,8 @@ static int sync_and_wait(struct client *c, const Orlop__SourceSyncRequest *q) {
 
     /* The timeout covers both steps. 0 would mean that there is none. */
     const int64_t left_s = q->timeout_seconds - (clock_mono_ms() - start_ms) / 1000;
-    return wait_for_release(c, response, q->timeout_seconds ? (uint32_t) MAX(left_s, 1) : 0);
+    const uint32_t timeout_s = left_s > 1 ? (uint32_t) left_s : 1;
+    return wait_for_release(c, response, q->timeout_seconds ? timeout_s : 0);
 }
 
 static int source_sync(struct cli *cli, int argc, char **argv) {

@@ -108,6 +108,7 @@ static int add_source_and_sync(struct cli *cli, Orlop__SourceAddRequest *q, bool
     int r = source_open_client(cli, &c);
     if (!r && source_reports_statuses(q->settings))
         r = client_require_feature(c, GATED_COMMIT_STATUS);
+    if (!r && q->settings->image_wait_seconds) r = client_require_feature(c, GATED_IMAGE_WAIT);
     if (!r) r = client_write(c, ORLOP__SOURCE_METHOD__SOURCE_ADD, q);
     if (r) return r;
     warn_of_risks(q->settings, q->credentials);
@@ -155,6 +156,8 @@ int source_add(struct cli *cli, int argc, char **argv) {
          "store your login for this registry (repeatable)"},
         {0, "allow-build", NULL, OPT_FLAG, &allow_build,
          "build images; they run as root, so push access becomes root access to the cluster"},
+        {0, "wait-for-images", "TIME", OPT_SECONDS, &m.image_wait_seconds,
+         "wait this long for CI to push each commit's images"},
         {0, "max-size", "SIZE", OPT_TEXT, &size,
          "memory for the download and checkout (default 512m)"},
         {0, "replace", NULL, OPT_FLAG, &replace, "replace all settings of the app's source"},

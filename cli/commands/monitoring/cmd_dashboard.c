@@ -33,7 +33,8 @@ int cmd_dashboard(struct cli *cli, int argc, char **argv) {
     if (tunnel && *d.ssh_url) return dashboard_run_tunnel(&d);
     printf("%s/#login=%s\n", d.url, d.token);
     if (d.elsewhere)
-        fputs("This address is local to the scheduler: use 'ssh -L', or set ORLOP_HTTPS there.\n",
+        fputs("This address is local to the scheduler: use 'ssh -L', or 'orlop route set "
+              "--api-host HOST'.\n",
               stderr);
     return EXIT_OK;
 }

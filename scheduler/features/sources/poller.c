@@ -46,6 +46,7 @@ struct sync_client {
     struct sync_wish wish;
     struct timer timeout;
     bool served;  /* by the current cycle */
+    bool parked;  /* its cycle has found that an image is missing; it follows the retries */
     bool saw_run; /* a deployment has ended while it waited */
 };
 
@@ -60,8 +61,9 @@ struct watch {
     bool triggered, orphaned; /* ORPHANED: only the callback of a proposal still refers to it */
     int64_t due_ms, started_ms, ended_ms, checked_ms;
     int64_t failing_ms; /* since when deployments of HEAD have failed; 0: none has */
-    int64_t retry_ms;   /* when such a deployment may be repeated */
+    int64_t retry_ms;   /* when such a deployment may be repeated; 0: none is postponed */
     unsigned poll_failures, deploy_failures; /* consecutive ones */
+    bool awaits_image;                       /* ERROR names an image that CI has yet to push */
     char head[ID_MAX], full_ref[REF_MAX], error[ERR_TEXT_MAX];
     char app[];
 };
@@ -96,6 +98,10 @@ static const char *state_of_jobs(const struct watch *w, const Orlop__StoredSourc
                           str_eq(m->runs[0]->commit->id, m->handled);
     *ret_detail = "";
     if (m->paused) return "paused";
+    if (w && w->awaits_image) {
+        *ret_detail = w->error;
+        return "waiting";
+    }
     if (w && w->phase == DEPLOYING) {
         *ret_detail = w->error;
         return "deploying";
@@ -206,12 +212,13 @@ static int64_t next_cycle_ms(const struct watch *w, const Orlop__StoredSource *m
         (int64_t) (os_random_nonblocking() % (uint64_t) (interval_ms(m) / 10));
     const int64_t poll_ms =
         w->ended_ms + source_poll_delay_ms(interval_ms(m), w->poll_failures) - jitter_ms;
-    return w->retry_ms > w->ended_ms ? MIN(poll_ms, w->retry_ms) : poll_ms;
+    return w->retry_ms ? MIN(poll_ms, w->retry_ms) : poll_ms;
 }
 
 static void forget_deploy_failures(struct watch *w) {
     w->failing_ms = w->retry_ms = 0;
     w->deploy_failures = 0;
+    w->awaits_image = false;
 }
 
 static void end_poll_cycle(struct watch *w, bool attempted) {
@@ -230,12 +237,14 @@ static void end_poll_cycle(struct watch *w, bool attempted) {
         k->saw_run |= attempted;
         info.attempted = k->saw_run && m->n_runs;
         if (m->n_runs) info.last = info.attempted ? m->runs[0] : &storage.last;
-        if (k->served) bus_respond_pb(detach_sync_client(k), &info.base);
+        k->parked = w->awaits_image && (k->served || k->parked);
+        if (k->served && !k->parked) bus_respond_pb(detach_sync_client(k), &info.base);
     }
 }
 
 static void fail_poll_cycle(struct watch *w, const char *text) {
-    if (!str_eq(w->error, text)) log_warn("source.failed", "app=%s error=\"%s\"", w->app, text);
+    if (!str_eq(w->error, text) && !w->awaits_image)
+        log_warn("source.failed", "app=%s error=\"%s\"", w->app, text);
     snprintf(w->error, sizeof w->error, "%s", text);
     str_make_printable(w->error, "");
     end_poll_cycle(w, false);
@@ -281,6 +290,7 @@ static void queue_deployment_if_needed(struct watch *w) {
     if (m && (!str_eq(w->head, m->handled) || w->wish.redeploy || *w->wish.approved ||
               has_lost_build(w->sched, m))) {
         w->phase = QUEUED;
+        w->retry_ms = 0;
         schedule_due_jobs(w->sched, 0);
         return;
     }
@@ -328,6 +338,7 @@ static void on_polled(void *ctx, Orlop__SourceResult *result) {
     w->poll_failures = *result->error ? w->poll_failures + 1 : 0;
     if (*result->error) {
         w->retry_ms = 0; /* the polls back off instead */
+        w->awaits_image = false;
         fail_poll_cycle(w, result->error);
         return;
     }
@@ -342,21 +353,35 @@ static void on_polled(void *ctx, Orlop__SourceResult *result) {
         queue_deployment_if_needed(w);
 }
 
-static void retry_deployment_later(struct watch *w, const char *error) {
-    const Orlop__StoredSource *m = sources_find(&w->sched->state, w->app);
-    w->deploy_failures++;
-    if (m)
-        w->retry_ms = clock_mono_ms() + source_deploy_delay_ms(interval_ms(m), w->deploy_failures);
-    fail_poll_cycle(w, error);
+static void retry_deployment_later(struct watch *w, const Orlop__StoredSource *m,
+                                   const Orlop__SourceResult *result) {
+    const unsigned n = ++w->deploy_failures;
+    w->awaits_image = result->awaits_image;
+    w->retry_ms = clock_mono_ms() + (w->awaits_image ? source_image_delay_ms(interval_ms(m), n)
+                                                     : source_deploy_delay_ms(interval_ms(m), n));
+    fail_poll_cycle(w, result->error);
+}
+
+/* Whether the deployment has failed for a reason that may pass, and not for too long. */
+static bool may_retry(const struct watch *w, const Orlop__StoredSource *m,
+                      const Orlop__SourceResult *result) {
+    const int64_t limit_ms =
+        result->awaits_image ? (int64_t) m->settings->image_wait_seconds * 1000 : RETRY_MS;
+    if (!result->run || !result->run->commit) return true;
+    return *result->error && clock_mono_ms() - w->failing_ms < limit_ms;
 }
 
 static void on_deployed(void *ctx, Orlop__SourceResult *result) {
     struct watch *w = ctx;
+    const Orlop__StoredSource *m = sources_find(&w->sched->state, w->app);
     w->job = NULL;
+    if (!m) {
+        end_poll_cycle(w, false);
+        return;
+    }
     if (!w->failing_ms || result->outage) w->failing_ms = clock_mono_ms();
-    if (!result->run || !result->run->commit ||
-        (*result->error && clock_mono_ms() - w->failing_ms < RETRY_MS)) {
-        retry_deployment_later(w, result->error);
+    if (may_retry(w, m, result)) {
+        retry_deployment_later(w, m, result);
         return;
     }
     forget_deploy_failures(w);
@@ -382,23 +407,34 @@ static void start_job(struct watch *w, enum phase phase) {
     if (source_job_start(w->sched, &o, &w->job, &err) < 0) fail_poll_cycle(w, err.text);
 }
 
+/* The first client that needs a cycle at once, or NULL. */
+static const struct sync_client *first_active_client(const struct watch *w) {
+    list_each (it, &w->clients) {
+        const struct sync_client *k = list_entry(it, struct sync_client, link);
+        if (!k->parked) return k;
+    }
+    return NULL;
+}
+
 /* One cycle serves all waiting clients that have the same options as the first. */
 static void start_poll_cycle(struct watch *w) {
-    w->wish = list_empty(&w->clients) ? (struct sync_wish){0}
-                                      : list_entry(w->clients.next, struct sync_client, link)->wish;
+    const struct sync_client *first = first_active_client(w);
+    if (first) w->retry_ms = 0; /* `source sync` ends the backoff */
+    if (!first && !list_empty(&w->clients))
+        first = list_entry(w->clients.next, struct sync_client, link);
+    w->wish = first ? first->wish : (struct sync_wish){0};
     list_each (it, &w->clients) {
         struct sync_client *k = list_entry(it, struct sync_client, link);
         k->served =
             k->wish.redeploy == w->wish.redeploy && str_eq(k->wish.approved, w->wish.approved);
     }
-    if (!list_empty(&w->clients)) w->retry_ms = 0; /* `source sync` ends the backoff */
     w->triggered = false;
     w->started_ms = clock_mono_ms();
     start_job(w, POLLING);
 }
 
 static int64_t next_poll_ms(const struct watch *w) {
-    return w->triggered || !list_empty(&w->clients) ? w->started_ms + TRIGGER_PAUSE_MS : w->due_ms;
+    return w->triggered || first_active_client(w) ? w->started_ms + TRIGGER_PAUSE_MS : w->due_ms;
 }
 
 static void drop_watch(struct watch *w, int code, const char *why) {

@@ -10,6 +10,7 @@ enum {
     POLL_DELAY_MAX_MS = 15 * 60 * 1000,
     DEPLOY_DELAY_MIN_MS = 10 * 1000,
     DEPLOY_DELAY_MAX_MS = 5 * 60 * 1000,
+    IMAGE_DELAY_MAX_MS = 60 * 1000,
 };
 
 int64_t source_poll_delay_ms(int64_t interval_ms, unsigned failures) {
@@ -19,4 +20,8 @@ int64_t source_poll_delay_ms(int64_t interval_ms, unsigned failures) {
 
 int64_t source_deploy_delay_ms(int64_t interval_ms, unsigned failures) {
     return backoff_nth(failures - 1, MIN(interval_ms, DEPLOY_DELAY_MIN_MS), DEPLOY_DELAY_MAX_MS);
+}
+
+int64_t source_image_delay_ms(int64_t interval_ms, unsigned failures) {
+    return MIN(source_deploy_delay_ms(interval_ms, failures), IMAGE_DELAY_MAX_MS);
 }

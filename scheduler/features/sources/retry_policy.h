@@ -9,5 +9,7 @@
 int64_t source_poll_delay_ms(int64_t interval_ms, unsigned failures);
 /* The time until a commit is deployed again. FAILURES is at least 1. */
 int64_t source_deploy_delay_ms(int64_t interval_ms, unsigned failures);
+/* The same while the commit waits for an image from CI. */
+int64_t source_image_delay_ms(int64_t interval_ms, unsigned failures);
 
 #endif

@@ -20,6 +20,7 @@ const TONES: Record<string, Status["tone"]> = {
   deployed: "good",
   checking: "busy",
   deploying: "busy",
+  waiting: "busy",
   "rolling-out": "busy",
   degraded: "bad",
   changed: "warn",

@@ -184,6 +184,8 @@ static int admit_write(const struct state *s, Orlop__Entry__WhatCase what, const
     if (!r) r = source_status_check(add->settings, add->credentials, why);
     if (!r && source_reports_statuses(add->settings))
         r = gated_check_schedulers(GATED_COMMIT_STATUS, s->rules, why);
+    if (!r && add->settings->image_wait_seconds)
+        r = gated_check_schedulers(GATED_IMAGE_WAIT, s->rules, why);
     return r < 0 ? r : check_add(s, add, why);
 }
 
