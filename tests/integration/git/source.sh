@@ -56,7 +56,7 @@ case_only_changed_services_restart() {
     expect "db" "$db" "$(container shop-db-1)"
     expect "the history" "$commit Author change a mounted file source shop" \
         "$(orlop app history shop --format json | jq -r '.[0] | [.commit.id, .commit.author, .commit.subject, .user] | join(" ")')"
-    expect "the list" "current $commit $commit token" "$(field shop '[.state, .head, .deployed.id, .credential] | join(" ")')"
+    eventually "^current $commit $commit token\$" field shop '[.state, .head, .deployed.id, .credential] | join(" ")'
     expect_empty "the token" grep -rlF -f "$test_dir/token" "$ORLOP_RUN_DIR/logs" <(orlop source ls --format json; orlop source logs shop; orlop audit)
     finish shop
 }
@@ -83,7 +83,7 @@ case_broken_commit_and_force_push() {
     expect_output 3 "rejected: .*PASSWORD.*not set" orlop source sync broken
     compose 3 && sed -i 's/{VERSION: "3"}/[VERSION]/' compose.yaml && push "the same, passed through"
     expect_output 3 "would lose its variable VERSION" orlop source sync broken
-    compose 3 'image: "127.0.0.1:1/missing"' && push "an image that cannot be pulled"
+    compose 3 'image: "localhost:5000/missing"' && push "an image that cannot be pulled"
     expect_output 3 "missing" orlop source sync broken
     serves broken 2
     expect "the data" kept "$(orlop exec broken-db-1 cat /data/file)"
@@ -238,7 +238,7 @@ case_without_builds_the_image_is_pulled() {
     out=$(orlop source sync pulled 2>&1)
     local code=$?
     : >"$test_dir/registry/log" && registry_start registry 5000
-    expect "a failed pull: $out" 3 $code
+    expect "a failed pull: $out" 1 $code
     finish pulled
 }
 

@@ -36,6 +36,8 @@ target_link_options(test_fixed_limits PRIVATE -Wl,--wrap=bus_respond_pb,--wrap=v
 set_source_files_properties(test_fixed_limits.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
 orlop_unit_test(test_routing SOURCES test_routing.c LIBS orlop_scheduler_testlib)
 set_source_files_properties(test_routing.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
+orlop_unit_test(test_source_status SOURCES test_source_status.c LIBS orlop_scheduler)
+set_source_files_properties(test_source_status.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
 orlop_unit_test(test_certificates SOURCES test_certificates.c LIBS orlop_scheduler_testlib orlop_scheduler orlop_identity PkgConfig::libcrypto)
 set_source_files_properties(test_certificates.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
 orlop_unit_test(test_scaling SOURCES test_scaling.c LIBS orlop_scheduler_testlib)

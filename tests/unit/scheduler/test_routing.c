@@ -238,6 +238,54 @@ static void test_no_secret_gets_to_the_proxies_unchecked(void **state) {
     arena_fini(&a);
 }
 
+static Orlop__RouteSetRequest publish_request(struct fixture *f, Orlop__Routing *wanted,
+                                              char *host) {
+    Orlop__RouteSetRequest r = ORLOP__ROUTE_SET_REQUEST__INIT;
+    orlop__routing__init(wanted);
+    wanted->acme_server = "https://acme.test";
+    wanted->api_host = host;
+    r.request = tenancy_request(f);
+    r.wanted = wanted;
+    r.account_key = (ProtobufCBinaryData){3, (uint8_t *) "key"};
+    r.thumbprint = "key";
+    return r;
+}
+
+static int publish_api(struct fixture *f, char *host) {
+    Orlop__Routing wanted;
+    Orlop__RouteSetRequest r = publish_request(f, &wanted, host);
+    Orlop__Entry e = ORLOP__ENTRY__INIT;
+    e.what_case = ORLOP__ENTRY__WHAT_ROUTE_SET;
+    e.route_set = &r;
+    return tenancy_apply_one(f, &e).code;
+}
+
+static void test_the_api_host_is_reserved_and_gets_a_certificate(void **state) {
+    struct fixture *f = *state;
+    char turn[TENANT_NAME_MAX] = "";
+    assert_int_equal(up_with(f, "", "a", "a.test", false).code, 0);
+    assert_int_equal(publish_api(f, "a.test"), -EADDRINUSE);
+    assert_int_equal(publish_api(f, "orlop.test"), 0);
+    assert_int_equal(up_with(f, "", "b", "orlop.test", false).code, -EADDRINUSE);
+    hear(f, "a.test", "");
+
+    assert_string_equal(ingress_next_host_to_order(&f->state, NOW_MS, turn), "orlop.test");
+    const uint64_t view_before = ingress_view_ver(&f->state);
+    hear(f, "orlop.test", "");
+    assert_true(ingress_view_ver(&f->state) > view_before);
+    assert_null(ingress_next_host_to_order(&f->state, NOW_MS, turn));
+    assert_string_equal(ingress_next_host_to_order(&f->state, NOW_MS + 60 * DAY_S * 1000, turn),
+                        "orlop.test");
+}
+
+static void test_older_schedulers_get_no_api_host(void **state) {
+    struct fixture *f = *state;
+    Orlop__Routing wanted;
+    const Orlop__RouteSetRequest r = publish_request(f, &wanted, "orlop.test");
+    f->state.rules = RULES_OWN_ROUTES - 1;
+    assert_int_equal(ingress_admit_settings(&f->state, &r, NULL), -ENOTSUP);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, tenancy_setup, tenancy_teardown)
 int main(void) {
     const struct CMUnitTest tests[] = {
@@ -248,6 +296,8 @@ int main(void) {
         TEST(test_certificates_without_a_route_make_room),
         TEST(test_tenants_take_turns_with_the_acme_server),
         TEST(test_a_tenant_does_not_publish_the_proxies_ports),
+        TEST(test_the_api_host_is_reserved_and_gets_a_certificate),
+        TEST(test_older_schedulers_get_no_api_host),
         TEST(test_no_secret_gets_to_the_proxies_unchecked),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
