@@ -53,7 +53,8 @@ case_webhooks_alone() {
         expect "GET $path" 404 "$(status_of "${bearer[@]}" "https://hooks.test$path")"
     done
     expect "POST to the API" 404 "$(status_of "${bearer[@]}" -d '{}' https://hooks.test/api/v1/app-list)"
-    expect "a path that leaves /hooks" 400 "$(status_of --path-as-is "${bearer[@]}" -d '{}' https://hooks.test/hooks/../api/v1/app-list)"
+    # Over HTTP/2, the proxy may reset the stream before curl has sent the body, and curl then reports no status.
+    expect "a path that leaves /hooks" 400 "$(status_of --http1.1 --path-as-is "${bearer[@]}" -d '{}' https://hooks.test/hooks/../api/v1/app-list)"
     expect "another Host" 404 "$(status_of "${bearer[@]}" -H 'Host: localhost' https://hooks.test/api/v1/app-list)"
     expect_empty "the API's port" on 2 ss -Hltn sport = :739
     expect_empty "the ports of a scheduler without a proxy" on 1 ss -Hltn sport = :739 or sport = :740
