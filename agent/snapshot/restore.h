@@ -18,13 +18,16 @@ struct restore_dir {
         present; /* the files to replace: a volume's directory (may not exist), or snapdir_latest_replica_part_path */
     uint64_t disk_bytes; /* the tenant's quota according to local tasks; 0: unknown */
     bool of_clone;       /* a container's root gets a new machine-id */
+    bool on_own_disk;    /* see own_disk.h */
     bool last_of_tree;   /* no later target needs the same tree */
 };
 
 must_use int restore_dir_stage(const struct restore_dir *f, const struct snapstore *store,
                                struct err *err);
-/* Both give -ENODATA if the requested tree is not staged. The first changes nothing, and reads no file of the tree. */
-must_use int restore_dir_verify(const struct restore_dir *f, struct err *err);
+/* Both give -ENODATA if the requested tree is not staged. The first changes nothing, and gives -EUCLEAN if the staged files
+ * have changed; so does staging the same tree again, if the store cannot supply them. */
+must_use int restore_dir_verify(const struct restore_dir *f, const struct snapstore *store,
+                                struct err *err);
 must_use int restore_dir_swap(const struct restore_dir *f, struct err *err);
 must_use int restore_dir_undo(const struct restore_dir *f, struct err *err);
 

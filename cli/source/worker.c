@@ -120,6 +120,8 @@ static int deploy(struct source_worker *w, Orlop__SourceResult *result, struct e
     run->log = redacted_log(w);
     run->variables_idx = w->job->variables ? w->job->variables->changed_idx : 0;
     result->run = run;
+    result->outage = r == -EREMOTEIO;
+    result->awaits_image = r == -EINPROGRESS;
     return unusable ? 0 : r;
 }
 

@@ -13,6 +13,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/text.h"
 #include "proto/validate/source_settings.h"
+#include "proto/validate/source_status.h"
 #include "source_commands.h"
 
 static const struct usage usage = {
@@ -37,7 +38,7 @@ static int read_credential(const char *path, bool one_line, struct arena *a, cha
     if (r >= 0) r = text_to_utf8(&text, &n);
     /* The name is not repeated, since it may be a token that was passed by mistake. */
     if (r < 0 && one_line)
-        return cli_fail(EXIT_USAGE, "--token takes a file, or - for the standard input: %s",
+        return cli_fail(EXIT_USAGE, "a token option takes a file, or - for the standard input: %s",
                         err_text(r));
     if (r < 0) return cli_fail(EXIT_USAGE, "cannot read %s: %s", path, err_text(r));
     char *to = *ret = need(arena_alloc(a, n + 2));
@@ -84,6 +85,8 @@ static void warn_of_risks(const Orlop__SourceSettings *m, const Orlop__SourceCre
             "to this repository can take over the cluster");
     if (*secrets->token && str_starts(m->url, "http://"))
         render_message("orlop: warning: the token is sent without encryption; prefer https://");
+    if (*secrets->status_token && str_starts(*m->status_api ? m->status_api : m->url, "http://"))
+        render_message("orlop: warning: the status token is sent without encryption");
 }
 
 static bool is_paused(struct client *c, char *app) {
@@ -124,12 +127,16 @@ static int add_source_and_sync(struct cli *cli, Orlop__SourceAddRequest *q, bool
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     struct err why = {0};
     bool is_outdated = false;
-    if (source_settings_check(q->settings, q->credentials, &why) < 0)
+    if (source_settings_check(q->settings, q->credentials, &why) < 0 ||
+        source_status_check(q->settings, q->credentials, &why) < 0)
         return args_error(&usage, "%s", why.text);
     const struct strv *env_files = &cli->project.env_files;
     int r = env_files->n ? env_import_files(env_files, &a, &variables) : 0;
     if (!r) r = source_open_client(cli, &c);
     if (!r && *q->settings->sops_values) r = client_require_feature(c, GATED_SOPS_SETTINGS);
+    if (!r && source_reports_statuses(q->settings))
+        r = client_require_feature(c, GATED_COMMIT_STATUS);
+    if (!r && q->settings->image_wait_seconds) r = client_require_feature(c, GATED_IMAGE_WAIT);
     if (!r && variables.n_set) r = store_variables(c, q, &variables, &is_outdated);
     if (!r) r = client_write(c, ORLOP__SOURCE_METHOD__SOURCE_ADD, q);
     if (r) return r;
@@ -150,6 +157,7 @@ int source_add(struct cli *cli, int argc, char **argv) {
     Orlop__SourceSettings m = ORLOP__SOURCE_SETTINGS__INIT;
     Orlop__SourceCredentials secrets = ORLOP__SOURCE_CREDENTIALS__INIT;
     const char *key = NULL, *token = NULL, *hosts = NULL, *ca = NULL, *size = NULL;
+    const char *status_token = NULL;
     uint32_t timeout_s = 0;
     bool allow_build = false, replace = false, detach = false;
     auto_strv struct strv files = {0}, profiles = {0}, registries = {0};
@@ -173,10 +181,17 @@ int source_add(struct cli *cli, int argc, char **argv) {
         {0, "token-user", "NAME", OPT_TEXT, &secrets.token_user,
          "its user, if the server needs one"},
         {0, "ca", "FILE", OPT_TEXT, &ca, "trust this CA instead of the system's"},
+        {0, "status", "PROVIDER", OPT_TEXT, &m.status_provider,
+         "report commit statuses to github, gitlab or gitea"},
+        {0, "status-token", "FILE|-", OPT_TEXT, &status_token, "read the access token for them"},
+        {0, "status-api", "URL", OPT_TEXT, &m.status_api,
+         "the provider's API (default: derived from the repository's URL)"},
         {0, "registry", "HOST", OPT_LIST, &registries,
          "store your login for this registry (repeatable)"},
         {0, "allow-build", NULL, OPT_FLAG, &allow_build,
          "build images; they run as root, so push access becomes root access to the cluster"},
+        {0, "wait-for-images", "TIME", OPT_SECONDS, &m.image_wait_seconds,
+         "wait this long for CI to push each commit's images"},
         {0, "max-size", "SIZE", OPT_TEXT, &size,
          "memory for the download and checkout (default 512m)"},
         {0, "replace", NULL, OPT_FLAG, &replace, "replace all settings of the app's source"},
@@ -198,6 +213,7 @@ int source_add(struct cli *cli, int argc, char **argv) {
     q.replace = replace;
     r = read_credential(key, false, &a, &secrets.ssh_key);
     if (!r) r = read_credential(token, true, &a, &secrets.token);
+    if (!r) r = read_credential(status_token, true, &a, &secrets.status_token);
     if (!r) r = read_credential(hosts, false, &a, &secrets.known_hosts);
     if (!r) r = read_credential(ca, false, &a, &secrets.ca);
     if (!r) r = read_registry_logins(&registries, &a, &secrets);

@@ -15,6 +15,7 @@
 #include "scheduler/problems/limits.h"
 #include "scheduler/problems/problems.h"
 #include "scheduler/state/rows.h"
+#include "sources_data.h"
 #include "state/age_keys.h"
 #include "state/sources.h"
 
@@ -57,12 +58,12 @@ static void source_list(struct sched *s, struct bus_stream *stream, const Protob
     const Orlop__StoredSource *m;
     auto_free struct {
         Orlop__SourceInfo info;
-        Orlop__SourceRun last;
+        struct source_info_storage storage;
     } *rows = mem_array(map_len(&s->state.sources) + 1, sizeof *rows);
     list.sources = infos;
     for (size_t i = 0, n = 0; rows && infos && (m = rows_next(&s->state.sources, &i)); n++) {
         if (*app && !str_eq(app, m->settings->app)) continue;
-        poller_describe(s, m, &rows[n].last, &rows[n].info);
+        poller_describe(s, m, &rows[n].storage, &rows[n].info);
         infos[list.n_sources++] = &rows[n].info;
     }
     LIST_TRUNCATE(&list, sources, LIST_FIRST);
@@ -213,14 +214,13 @@ static void handle_source_webhook(struct sched *s, struct bus_stream *stream,
 
 static void report_source_problems(struct sched *s, const struct problem_sink *to,
                                    const Orlop__StoredSource *m) {
-    Orlop__SourceInfo info;
-    Orlop__SourceRun last;
+    const struct poller_jobs jobs = poller_jobs_of(s, m);
+    const char *state = jobs.state ? jobs.state : "";
     struct finding f = {.app = m->settings->app};
-    poller_describe(s, m, &last, &info);
-    if (str_eq(info.state, "failed") || (str_eq(info.state, "deploying") && *info.detail)) {
+    if (str_eq(state, "failed") || (str_eq(state, "deploying") && *jobs.detail)) {
         f.kind = PROBLEM_SOURCE_FAILED;
-        problem_report(to, f, "app %s gets no new commits: %s", f.app, info.detail);
-    } else if (str_eq(info.state, "stale")) {
+        problem_report(to, f, "app %s gets no new commits: %s", f.app, jobs.detail);
+    } else if (str_eq(state, "stale")) {
         f.kind = PROBLEM_SOURCE_STALE;
         problem_report(to, f, "app %s gets no new commits: its source is waiting for others",
                        f.app);
@@ -250,6 +250,16 @@ static void report_all_source_problems(struct sched *s, const struct problem_sin
                 (struct limit_usage){map_len(&s->state.sources), sources_max(&s->state)});
 }
 
+static void tick_sources(struct sched *s, bool may_plan) {
+    poller_tick(s, may_plan);
+    status_reporter_tick(&sources_data_of(s)->reporter, s);
+}
+
+static void stop_sources(struct sched *s) {
+    poller_stop(s);
+    status_reporter_stop(&sources_data_of(s)->reporter);
+}
+
 static const struct method_binding methods[] = {
     {ORLOP__SOURCE_METHOD__SOURCE_ADD, .handler = source_add},
     {ORLOP__SOURCE_METHOD__SOURCE_CHANGE, .entry = ORLOP__ENTRY__WHAT_SOURCE_CHANGE},
@@ -264,8 +274,8 @@ static const struct method_binding methods[] = {
 
 const struct feature sources_feature = {
     .methods = methods,
-    .data_size = sizeof(struct poller),
-    .stop = poller_stop,
-    .tick = poller_tick,
+    .data_size = sizeof(struct sources_data),
+    .stop = stop_sources,
+    .tick = tick_sources,
     .cluster_problems = report_all_source_problems,
 };

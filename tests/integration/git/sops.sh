@@ -81,7 +81,7 @@ case_encryption_changes_no_value() {
     sops encrypt --age "$(orlop source key same)" --in-place secrets.env && push fewer || fail "sops encrypt"
     expect_output 0 "taken literally.*: QUOTED, DOLLAR$" orlop source add same "$url" "${add[@]}" --sops-values literal
     eventually '^"q"$' variable same-web-1 QUOTED
-    expect_output 0 "encrypted values differ" orlop source ls
+    eventually "encrypted values differ" orlop source ls
     expect_output 0 "no new commit" orlop source add same "$url" "${add[@]}"
     expect_output 0 "written as" orlop source add same "$url" "${add[@]}" --sops-values compose
     eventually '^q$' variable same-web-1 QUOTED

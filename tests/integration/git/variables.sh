@@ -31,7 +31,7 @@ case_variables_stand_in_for_ignored_files() {
     expect_output 0 hunter2-key orlop -p shop exec web cat /run/secrets/key
 
     expect_output 0 "source sync shop --redeploy" orlop -p shop env set A=two
-    expect_output 0 "variables have changed" orlop source ls
+    eventually "variables have changed" orlop source ls
     expect_output 0 "written as revision" orlop -p shop env set B=two --deploy
     eventually '^two$' variable shop-web-1 A
     expect_absent "the state" "variables have changed" orlop source ls

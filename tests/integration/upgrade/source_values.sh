@@ -40,6 +40,6 @@ expect_code 0 add
 push second
 expect_output 0 "the same as" orlop source sync shop
 expect_output 0 "taken literally.*: A$" orlop source logs shop
-expect_output 0 "encrypted values differ" orlop source ls
+eventually "encrypted values differ" orlop source ls
 expect_output 0 "written as" add --sops-values compose
 eventually '^quoted$' variable shop-web-1 A

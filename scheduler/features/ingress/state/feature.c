@@ -4,6 +4,7 @@
 
 #include "given_certificate.h"
 #include "ingress_config.h"
+#include "own_hosts.h"
 #include "routes.h"
 #include "scheduler/state/state_feature.h"
 
@@ -26,8 +27,11 @@ static int admit_ingress_write(const struct state *s, Orlop__Entry__WhatCase wha
  * requests for all routes. */
 static bool is_proxy_port(const struct state *s, const Orlop__Port *port) {
     const Orlop__Routing *r = ingress_settings(s)->routing;
+    const bool is_own_port =
+        own_hosts_exist(r) && (port->published == own_route_port(OWN_ROUTE_API) ||
+                               port->published == own_route_port(OWN_ROUTE_WEBHOOKS));
     return r->n_nodes && port->protocol == ORLOP__PORT__PROTOCOL__TCP &&
-           (port->published == r->http_port || port->published == r->https_port);
+           (port->published == r->http_port || port->published == r->https_port || is_own_port);
 }
 
 /* A tenant update may change the host names that its routes can use. */
@@ -53,6 +57,7 @@ static int check_labels_keep_routes(const struct state *s, const struct app *a,
 static int prepare_routes(const struct state *s, const struct app *a, struct spec *p,
                           bool at_admission, struct err *why) {
     int e = routes_claim_for_revision(s, a, p, at_admission, why);
+    if (!e) e = own_hosts_check_revision(ingress_settings(s)->routing, p, why);
     if (!e && at_admission) e = check_labels_keep_routes(s, a, p, why);
     return !e && at_admission ? given_certificate_admit(s, p, why) : e;
 }
