@@ -225,6 +225,6 @@ void http_worker_close(struct http_worker *d, bool leaving) {
     if (d->asks) bus_listener_close(d->asks);
     uv_close((uv_handle_t *) &d->clients, on_handle_closed);
     /* The killed worker may outlive this process for a moment, and its copy of the socket would keep the port. */
-    if (d->own_api) (void) shutdown(d->listener, SHUT_RDWR);
+    if (d->api != HTTP_WORKER_DOCKER) (void) shutdown(d->listener, SHUT_RDWR);
     timer_stop(&d->rest);
 }
