@@ -97,15 +97,17 @@ await_writes() {
 have_copies() { o status --format json | jq -e "[.standbys[] | select(.automatic and .copy_unix_ms > $1)] | length == ${#databases[@]}"; }
 await_copies() { wait_until 120 have_copies "$(date +%s%3N)" || fail_with_status "no new standby copies"; }
 primary_of() { o status --format json | jq -r ".standbys[] | select(.app == \"$1\") | .primary[1:]"; }
-# await_log MACHINE PATTERN: returns as soon as its agent logs that.
-await_log() {
-    local code=0 log follower
-    exec {log}< <(exec timeout 120 tail -n 0 -F "$1/run/logs/agent.log")
+# follow_logs FILE..., then await_log PATTERN: returns as soon as a line that was written in between matches.
+follow_logs() {
+    exec {log}< <(exec timeout 120 tail -q -n 0 -F "$@" 2>/dev/null)
     follower=$!
-    grep -qE "$2" <&"$log" || code=1
+}
+await_log() {
+    local code=0
+    grep -qE "$1" <&"$log" || code=1
     kill "$follower" 2>/dev/null
     exec {log}<&-
-    [ $code = 0 ] || fail_with_status "m$1 does not log $2"
+    [ $code = 0 ] || fail_with_status "no log has $1"
 }
 
 check_database() {
@@ -142,10 +144,10 @@ restart_leader() {
     delay 1500 3000
     kill -KILL "$stopped_leader" 2>/dev/null
 }
-# Once the copies in progress have ended, the next swap request on the standby belongs to the failover.
-await_failover_start() {
-    delay $((after_ms - 3000)) $((after_ms - 2000))
-    await_log "$second" 'ev=snapshot.swap '
+break_primary_until_failover_starts() {
+    follow_logs [123]/run/logs/scheduler.log
+    break_machine "$primary"
+    await_log 'ev=standby.failover '
 }
 
 # A directory of the standby is called `part` while it changes.
@@ -166,7 +168,8 @@ scenario_any_time() {
     await_writes "m$second"
 }
 scenario_copy() {
-    await_log "$primary" 'ev=snapshot.(ready|frozen|sealed) '
+    follow_logs "$primary/run/logs/agent.log"
+    await_log 'ev=snapshot.(ready|frozen|sealed) '
     break_machine "$primary"
     await_writes "m$second"
 }
@@ -199,16 +202,14 @@ scenario_planned_failover() {
     await_writes "m$second"
 }
 scenario_leader_lost_in_failover() {
-    break_machine "$primary"
-    await_failover_start
+    break_primary_until_failover_starts
     stop_leader
     restart_leader
     await_writes "m$second"
 }
 # In the last two, the databases may end up on either node.
 scenario_standby_lost_in_failover() {
-    break_machine "$primary"
-    await_failover_start
+    break_primary_until_failover_starts
     break_machine "$second"
     delay 0 5000
 }
