@@ -32,6 +32,7 @@
 #include "result.h"
 #include "runtime/linux/build_cache.h"
 #include "step.h"
+#include "step_history.h"
 #include "step_order.h"
 
 enum { OWN_FAILURE = 125, VERSION_MS = 20000 };
@@ -82,7 +83,9 @@ static int open_store(struct build *b, struct err *err) {
     snprintf(path, sizeof path, "%s/lock", b->store);
     b->lock = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (b->lock < 0) return err_set(err, -errno, "cannot open %s", path);
-    if (flock(b->lock, LOCK_EX | LOCK_NB) == 0) r = remove_killed_build_leftovers(b, err);
+    const bool is_only_build = flock(b->lock, LOCK_EX | LOCK_NB) == 0;
+    if (is_only_build) r = remove_killed_build_leftovers(b, err);
+    if (is_only_build && r == 0) r = step_history_expire(b, err);
     auto_free char *chosen = need(mem_printf("%s/defaultNetworkBackend", b->cache));
     /* Buildah chooses again; another version may not support the saved backend. */
     (void) unlink(chosen);
@@ -290,7 +293,7 @@ int build__run_dockerfile(struct build *b, const char *text) {
     do {
         if (files_write_in_dir(b->dir, steps, strlen(steps), &err, "Dockerfile") < 0)
             return cli_fail(EXIT_FAILED, "%s", err.text);
-        progress = (struct build_progress){.origins = b->origins};
+        progress = (struct build_progress){.origins = b->origins, .reused_steps = &b->steps.reused};
         r = run_buildah(b, &args, &env, &progress, error);
     } while (r == OWN_FAILURE && buildah_skip_unmatched_copy(error, &b->optional, &steps));
     if (r && *error) {
@@ -377,6 +380,7 @@ static int reuse_or_build(struct build *b, const struct dockerfile *d, const str
     }
     int r = build__run_dockerfile(b, buf_str(&d->text));
     if (build__found_new_setgid_dirs(b)) return -EAGAIN;
+    if (!r) step_history_record(b);
     if (!r) r = export_result(b, d->image, names);
     if (!r && result_cache_store(b, d, &err) < 0) r = cli_fail(EXIT_FAILED, "%s", err.text);
     return r;
@@ -438,6 +442,7 @@ static int run_build(struct build *b, const struct strv *names) {
     if (r) return r;
     if (result_cache_open(b, &err) < 0 || build__prepare_context_views(b, path, &err) < 0)
         return cli_fail(EXIT_FAILED, "%s: %s", b->what->image, err.text);
+    step_history_begin(b);
     while ((r = translate_and_build(b, path, names)) == -EAGAIN)
         if (!b->quiet)
             fputs("--> Repeating the steps that write below a setgid directory\n", stderr);
@@ -471,8 +476,9 @@ static int try_build(struct cli *cli, struct client *c, const struct compose_bui
     if (!r && !quiet && !peer) fprintf(stderr, "%s: building\n", what->image);
     if (!r) r = run_build(&b, &names);
     build_base_close(&b.base);
-    struct strv *const lists[] = {&b.given,        &b.digests,     &b.ignored, &b.folders,
-                                  &b.setgid_paths, &b.plain_paths, &names};
+    struct strv *const lists[] = {&b.given,         &b.digests,      &b.ignored,
+                                  &b.folders,       &b.setgid_paths, &b.plain_paths,
+                                  &b.steps.earlier, &b.steps.reused, &names};
     for (size_t i = 0; i < array_len(lists); i++) strv_fini(lists[i]);
     mem_free(b.seen);
     json_decref(b.origins);

@@ -10,6 +10,7 @@
 #include "dockerfile.h"
 #include "proto/platform/program.h"
 #include "result_cache.h"
+#include "step_history.h"
 #include "view.h"
 
 /* What a builder for a remote client (builder.h) supplies. The callbacks return an exit code, and print any error. */
@@ -61,6 +62,7 @@ struct build {
     const struct build_view *named_views; /* in the arena */
     char generated[FILES_HEX];            /* hash of the files that the translator wrote */
     struct result_cache results;
+    struct step_history steps;
     struct mount_guard *guards;            /* in the arena */
     const char *context;                   /* without symlinks */
     struct strv setgid_paths, plain_paths; /* targets with and without the steps of setgid.h */

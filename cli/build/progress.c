@@ -5,11 +5,15 @@
 #include <string.h>
 
 #include "cli/core/cli.h"
+#include "proto/base/image_name.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "step.h"
 
-enum { SHORT_ID_LEN = 11 };
+enum {
+    SHORT_ID_LEN = 11,
+    REUSED_STEPS_MAX = 4096, /* a step can print lines that look like Buildah's */
+};
 
 static const char *field(const json_t *origin, const char *key) {
     return json_string_value(json_object_get(origin, key));
@@ -22,6 +26,15 @@ static bool ends_step(const char *line) {
            strspn(id + 2, "0123456789abcdef") >= SHORT_ID_LEN;
 }
 
+static void record_cache_hit(struct strv *reused, const char *line) {
+    static const char hit[] = "--> Using cache ";
+    if (!str_starts(line, hit) || reused->n >= REUSED_STEPS_MAX) return;
+
+    auto_free char *id = need(mem_printf("%.*s", IMAGE_HEX_LEN, line + strlen(hit)));
+    const bool is_id = strlen(id) == IMAGE_HEX_LEN && image_is_hex(id, IMAGE_HEX_LEN);
+    if (is_id && !strv_has(reused, id)) ensure(strv_add(reused, id) == 0);
+}
+
 /* A step starts with "[STAGE/STAGES] STEP NUMBER/STEPS: ". A single stage has no brackets. */
 char *build_progress_rewrite_line(struct build_progress *p, const char *line) {
     size_t stage_number = 1, number = 0, steps = 0;
@@ -31,6 +44,7 @@ char *build_progress_rewrite_line(struct build_progress *p, const char *line) {
     const json_t *stage = json_array_get(p->origins, stage_number - 1),
                  *step = json_array_get(stage, number - 1);
     if (!heading || !step || steps != json_array_size(stage)) {
+        if (p->reused_steps) record_cache_hit(p->reused_steps, line);
         if (!p->failed && ends_step(line)) p->step = NULL;
         return need(mem_strdup(line));
     }

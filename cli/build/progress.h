@@ -6,11 +6,14 @@
 #include <jansson.h>
 #include <stdbool.h>
 
+#include "proto/base/str.h"
+
 struct build_progress {
-    const json_t *origins; /* see struct dockerfile_ops */
-    const json_t *stage;   /* the element that is being built */
-    const json_t *step;    /* its unfinished step, or NULL */
-    bool failed;           /* Buildah has left that step for another stage */
+    const json_t *origins;     /* see struct dockerfile_ops */
+    const json_t *stage;       /* the element that is being built */
+    const json_t *step;        /* its unfinished step, or NULL */
+    bool failed;               /* Buildah has left that step for another stage */
+    struct strv *reused_steps; /* collects the image IDs of cache hits; may be NULL */
 };
 
 /* Returns the text to show for the next LINE of output (mem_free). */

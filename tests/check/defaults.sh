@@ -7,7 +7,7 @@ value() {
     local text
     text=$(sed -n "s/.*[ {]$1 = \([^,}]*\).*/\1/p" proto/model/{defaults,limits,check_bounds,node_path}.h scheduler/state/{state,slots,release/update}.h scheduler/cluster/backup.c \
         runtime/keeper/{keeper,anchor_int}.h cli/compose/cf.h proto/validate/route.h agent/metrics/metric_files.h cli/node/dev/machine.h \
-        proto/base/disk.h runtime/linux/build_cache.h scheduler/problems/audit_log.h scheduler/state/secret_store.h scheduler/features/{sources/state/sources,snapshots/state/snaps}.h)
+        proto/base/disk.h runtime/linux/build_cache.h cli/build/step_history.h scheduler/problems/audit_log.h scheduler/state/secret_store.h scheduler/features/{sources/state/sources,snapshots/state/snaps}.h)
     [ -n "$text" ] || { echo "(there is no $1)"; return; }
     sed -E ':a; s/([0-9])([0-9]{3})(,|$)/\1,\2\3/; ta' <<<$(((text) / ${2:-1}))
 }
@@ -23,6 +23,7 @@ says compose "$(value DEFAULT_LOG_FILES) files of $(mib DEFAULT_LOG_BYTES)"
 says compose "up to $(seconds DEFAULT_DRAIN_MS) to end"
 says apps "keeps $(value STATE_HISTORY_MAX) older revisions, and the [images](images.md#holders) of the last $(value STATE_HISTORY)."
 says reference/disk "leaves the last $(mib DISK_RESERVE_BYTES)"
+says reference/disk "the last $(value STEP_HISTORY_BUILDS) builds"
 says reference/disk "$(value BUILD_CACHE_DAYS) days old or has $(value BUILD_CACHE_STEPS) steps"
 says trouble "each stop takes $(seconds DEFAULT_STOP_GRACE_MS)"
 says trouble "truncated when it exceeds $(mib ROLE_LOG_MAX)"
