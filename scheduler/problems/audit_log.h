@@ -18,7 +18,7 @@ enum { AUDIT_RECORDS_MIN = 10000, AUDIT_RECORDS_MAX = 100000, AUDIT_DAYS = 30 };
 struct audit_log {    /* starts zeroed */
     struct list rows; /* valid unless N is 0 */
     size_t n;
-    struct map groups;
+    struct map groups, templates;
     int64_t dropped_ms; /* the time of the newest record that was evicted; 0: none */
 };
 
@@ -28,7 +28,9 @@ must_use int audit_log_add(struct audit_log *log, const Orlop__AuditRecord *m);
 must_use int audit_log_load(struct audit_log *log, const Orlop__AuditRecord *m);
 /* Takes time in proportion to the older records. */
 size_t audit_log_count_since(const struct audit_log *log, int64_t since_ms);
-/* All log->n records, oldest first, borrowed until the log changes. The array is in A; NULL: no memory. */
+/* All log->n records, oldest first. They are in A, which needs a budget of AUDIT_LIST_BYTES, and borrow their strings
+ * until the log changes. NULL: no memory. */
+enum { AUDIT_LIST_BYTES = 16 << 20 };
 Orlop__AuditRecord **audit_log_list(const struct audit_log *log, struct arena *a);
 void audit_log_clear(struct audit_log *log);
 

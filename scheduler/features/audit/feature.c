@@ -21,7 +21,7 @@
 #include "scheduler/raft/store.h"
 #include "scheduler/state/members.h"
 
-enum { LIST_BUDGET_BYTES = 1 << 20, LIST_RECORDS_MAX = 10000, USER_MAX = 160 };
+enum { LIST_RECORDS_MAX = 10000, USER_MAX = 160 };
 
 struct auditor {
     Orlop__AuditRecord *record; /* of the request that is being handled */
@@ -171,7 +171,7 @@ static void list_records(struct sched *s, struct bus_stream *stream, const Proto
     const Orlop__AuditListRequest *q = (const void *) req;
     const struct audit_log *log = &s->problems->journal.audit;
     Orlop__AuditList m = ORLOP__AUDIT_LIST__INIT;
-    SCOPED_ARENA(a, LIST_BUDGET_BYTES);
+    SCOPED_ARENA(a, AUDIT_LIST_BYTES);
     if (s->state.rules < RULES_AUDIT) {
         bus_fail(stream, -ENOTSUP, "the audit log starts when all schedulers are upgraded");
         return;

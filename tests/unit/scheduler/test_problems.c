@@ -484,13 +484,36 @@ static void test_a_tenant_cannot_evict_the_audit_records_of_others(void **state)
     assert_int_equal(journal_pack_snapshot(&leader, &snapshot), 0);
     for (int i = 0; i < 2; i++) assert_int_equal(journal_restore(&follower, snapshot), 0);
     mem_free(snapshot.data);
-    arena_init(&a, 1 << 20);
+    arena_init(&a, AUDIT_LIST_BYTES);
     Orlop__AuditRecord **v = audit_log_list(&follower.audit, &a);
     assert_int_equal(follower.audit.n, AUDIT_RECORDS_MAX);
     assert_int_equal(v[0]->time_unix_ms, 1);
     assert_string_equal(v[1]->tenant, "globex");
     assert_int_equal(v[2]->time_unix_ms, 102);
     arena_fini(&a);
+}
+
+static void record_user(const char *user, const char *role, const char *target) {
+    Orlop__AuditRecord m = ORLOP__AUDIT_RECORD__INIT;
+    m.user = (char *) (uintptr_t) user;
+    m.role = (char *) (uintptr_t) role;
+    m.target = (char *) (uintptr_t) target;
+    assert_int_equal(audit_log_add(&leader.audit, &m), 0);
+}
+
+static void test_audit_records_share_only_equal_fields(void **state) {
+    SCOPED_ARENA(a, AUDIT_LIST_BYTES);
+    (void) state;
+    record_user("ab", "c", "first");
+    record_user("ab", "c", "second");
+    record_user("a", "bc", "second");
+
+    Orlop__AuditRecord **v = audit_log_list(&leader.audit, &a);
+    assert_int_equal(map_len(&leader.audit.templates), 2);
+    assert_string_equal(v[0]->target, "first");
+    assert_string_equal(v[1]->target, "second");
+    assert_string_equal(v[1]->user, "ab");
+    assert_string_equal(v[2]->user, "a");
 }
 
 static void test_audit_records_expire_after_30_days_but_the_newest_stay(void **state) {
@@ -536,6 +559,7 @@ static void test_an_audit_target_is_bounded_and_cannot_be_forged(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         TEST(test_a_tenant_cannot_evict_the_audit_records_of_others),
+        TEST(test_audit_records_share_only_equal_fields),
         TEST(test_audit_records_expire_after_30_days_but_the_newest_stay),
         TEST(test_an_audit_target_is_bounded_and_cannot_be_forged),
         TEST(test_nodes),
