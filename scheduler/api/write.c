@@ -54,8 +54,8 @@ static void send_stored_response(struct write_call *w) {
     const struct client *c = state_client(&w->sched->state, w->client);
     if (!c || c->number != w->number) {
         bus_fail(w->stream, -ESTALE, "superseded by a newer request from the same client");
-    } else if (c->err.code) {
-        bus_fail(w->stream, c->err.code, "%s", c->err.text);
+    } else if (c->error) {
+        bus_fail(w->stream, c->error, "%s", c->error_text);
     } else if (!*w->app || !w->amend(&w->sched->state, w->app, c, w->stream)) {
         int r = bus_send(w->stream, c->answer, c->answer_len);
         if (r < 0)

@@ -54,20 +54,27 @@ static int new_tomb(enum tomb_kind kind, const char *name, const char *node, str
     return 0;
 }
 
+static void evict_old_tombstones(struct state *s) {
+    const int64_t expired_ms = s->now_ms - STATE_TOMB_MINUTES * INT64_C(60000);
+    list_each_safe (it, &s->tombs) {
+        struct tomb *oldest = list_entry(it, struct tomb, link);
+        if (s->n_tombs <= STATE_TOMBS_MAX && oldest->time_ms > expired_ms) return;
+        s->tombs_since = oldest->idx;
+        s->n_tombs--;
+        state__free_tomb(oldest);
+    }
+}
+
 int state__add_tombstone(struct state *s, enum tomb_kind kind, uint64_t id, const char *name,
                          const char *node) {
     struct tomb *t;
     if (new_tomb(kind, name, node, &t) < 0) return -ENOMEM;
     t->id = id;
     t->idx = s->applied_idx;
+    t->time_ms = s->now_ms;
     list_add_tail(&s->tombs, &t->link);
-    if (s->n_tombs < STATE_TOMBS_MAX) {
-        s->n_tombs++;
-        return 0;
-    }
-    struct tomb *oldest = list_entry(s->tombs.next, struct tomb, link);
-    s->tombs_since = oldest->idx;
-    state__free_tomb(oldest);
+    s->n_tombs++;
+    evict_old_tombstones(s);
     return 0;
 }
 

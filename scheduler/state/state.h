@@ -37,6 +37,7 @@ enum {
     STATE_CLIENT_DAYS = 7,
     STATE_FACTS_MAX = 8,                   /* completion records per service */
     STATE_TOMBS_MAX = 4096,                /* deletions remembered for deltas */
+    STATE_TOMB_MINUTES = 5,                /* a session that lags longer gets a full set */
     STATE_VOLUMES_GONE_MAX = 256,          /* per tenant, and for administrators */
     STATE_TENANTS_VOLUMES_GONE_MAX = 1024, /* of all tenants */
     STATE_LABELS_MAX = 256,                /* per node */
@@ -246,16 +247,18 @@ struct holding {
     struct list rest; /* in state.resting, oldest first */
 };
 
-/* A client's last write and its response, kept to make retries idempotent. */
+/* A client's last write and its response, kept to make retries idempotent. Every command that writes leaves one, so the
+ * texts, which most lack, are separate allocations. */
 struct client {
-    char *key;
-    char tenant[TENANT_NAME_MAX]; /* of its last request */
+    struct list age; /* in state.clients_by_age, oldest first */
     uint64_t number;
     int64_t time_ms;
     uint8_t *answer;
     size_t answer_len;
-    struct err err;  /* code 0: `answer` is valid */
-    struct list age; /* in state.clients_by_age, oldest first */
+    const char *tenant;     /* of its last request; "": none */
+    const char *error_text; /* "": none */
+    int error;              /* a negative errno; 0: `answer` is valid */
+    char key[33];
 };
 
 enum tomb_kind { TOMB_TASK = 1, TOMB_SERVICE, TOMB_NETWORK, TOMB_VOLUME, TOMB_NODE };
@@ -263,6 +266,7 @@ enum tomb_kind { TOMB_TASK = 1, TOMB_SERVICE, TOMB_NETWORK, TOMB_VOLUME, TOMB_NO
 /* A tombstone: a deletion to report in deltas. */
 struct tomb {
     uint64_t idx;
+    int64_t time_ms;
     enum tomb_kind kind;
     uint64_t id; /* service view, network */
     char *name;  /* task, volume, node */

@@ -219,9 +219,9 @@ void state__delete_node(struct state *s, struct node *n) {
 int state__add_client(struct state *s, const char *key, struct client **ret) {
     struct client *c = mem_zalloc(sizeof *c);
     if (!c) return -ENOMEM;
-    c->key = mem_strdup(key);
-    if (!c->key || map_set(&s->clients, key, c) < 0) {
-        mem_free(c->key);
+    snprintf(c->key, sizeof c->key, "%s", key);
+    c->tenant = c->error_text = "";
+    if (map_set(&s->clients, key, c) < 0) {
         mem_free(c);
         return -ENOMEM;
     }
@@ -230,11 +230,33 @@ int state__add_client(struct state *s, const char *key, struct client **ret) {
     return 0;
 }
 
+static void free_client_text(const char *text) {
+    if (*text) mem_free((char *) (uintptr_t) text);
+}
+
+static int set_client_text(const char **field, const char *text, size_t size) {
+    const char *copy = *text ? mem_strndup(text, strnlen(text, size - 1)) : "";
+    if (!copy) return -ENOMEM;
+    free_client_text(*field);
+    *field = copy;
+    return 0;
+}
+
+int state__set_client_tenant(struct client *c, const char *tenant) {
+    return set_client_text(&c->tenant, tenant, TENANT_NAME_MAX);
+}
+
+int state__set_client_error(struct client *c, int code, const char *text) {
+    c->error = code;
+    return set_client_text(&c->error_text, text, ERR_TEXT_MAX);
+}
+
 void state__delete_client(struct state *s, struct client *c) {
     map_del(&s->clients, c->key);
     list_del(&c->age);
     mem_free(c->answer);
-    mem_free(c->key);
+    free_client_text(c->tenant);
+    free_client_text(c->error_text);
     mem_free(c);
 }
 

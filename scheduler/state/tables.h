@@ -20,6 +20,8 @@ must_use int state__add_client(struct state *s, const char *key, struct client *
 void state__free_app(struct app *a); /* without its services and networks */
 must_use int state__delete_service(struct state *s, struct service *svc);
 must_use int state__delete_task(struct state *s, struct task *t); /* leaves a tombstone */
+must_use int state__set_client_tenant(struct client *c, const char *tenant);
+must_use int state__set_client_error(struct client *c, int code, const char *text);
 void state__delete_client(struct state *s, struct client *c);
 
 must_use int state__set_node_inventory(struct node *n,

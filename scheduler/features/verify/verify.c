@@ -157,7 +157,7 @@ static bool check_clone_progress(struct verification *v) {
     if (!w || w->back || w->phase == ORLOP__SWAP__PHASE__FAILED) {
         err_say(&v->err, -EIO, "cannot create the clone: %s",
                 w         ? w->text
-                : refused ? refused->err.text
+                : refused ? refused->error_text
                           : "unknown error");
         return false;
     }

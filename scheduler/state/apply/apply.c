@@ -232,30 +232,31 @@ static int forget_clients(struct state *s, bool for_tenant) {
 }
 
 /* The client stays, so that what it repeats is not done twice. */
-static void forget_answer(struct client *c) {
+static int forget_answer(struct client *c) {
     mem_free(c->answer);
     c->answer = NULL;
     c->answer_len = 0;
-    (void) err_say(&c->err, -ESTALE,
-                   "the request was applied, but its response is no longer available");
+    return state__set_client_error(
+        c, -ESTALE, "the request was applied, but its response is no longer available");
 }
 
 /* TENANT has got a large one: the oldest go. */
-static void forget_answers(struct state *s, const char *tenant) {
+static int forget_answers(struct state *s, const char *tenant) {
     size_t own = 0, all = 0;
     for (struct list *it = s->clients_by_age.prev; it != &s->clients_by_age; it = it->prev) {
         struct client *c = list_entry(it, struct client, age);
         if (!*c->tenant || c->answer_len <= ANSWER_SMALL) continue;
         bool is_own = str_eq(c->tenant, tenant);
         if (is_own) own += c->answer_len;
-        if ((is_own && own > shares_one(ANSWERS_BYTES)) ||
-            (all += c->answer_len) > shares_all(ANSWERS_BYTES))
-            forget_answer(c);
+        const bool exceeds_share = (is_own && own > shares_one(ANSWERS_BYTES)) ||
+                                   (all += c->answer_len) > shares_all(ANSWERS_BYTES);
+        if (exceeds_share && forget_answer(c) < 0) return -ENOMEM;
     }
+    return 0;
 }
 
 static int remember(struct state *s, const char *key, const char *tenant, uint64_t number,
-                    struct buf *answer, const struct err *err) {
+                    const struct buf *answer, const struct err *err) {
     struct client *c = map_get(&s->clients, key);
     if (!c) {
         int r = state__add_client(s, key, &c);
@@ -265,16 +266,17 @@ static int remember(struct state *s, const char *key, const char *tenant, uint64
     c->answer_len = answer->len;
     c->answer = NULL;
     if (answer->len) {
-        c->answer = (uint8_t *) buf_take(answer);
+        c->answer = mem_dup(answer->data, answer->len); /* without the spare capacity */
         if (!c->answer) return -ENOMEM;
     }
     c->number = number;
     c->time_ms = s->now_ms;
-    c->err = *err;
-    snprintf(c->tenant, sizeof c->tenant, "%s", tenant);
+    if (state__set_client_tenant(c, tenant) < 0 ||
+        state__set_client_error(c, err->code, err->text) < 0)
+        return -ENOMEM;
     list_del(&c->age);
     list_add_tail(&s->clients_by_age, &c->age);
-    if (*tenant && c->answer_len > ANSWER_SMALL) forget_answers(s, tenant);
+    if (*tenant && c->answer_len > ANSWER_SMALL && forget_answers(s, tenant) < 0) return -ENOMEM;
     return forget_clients(s, *tenant);
 }
 
@@ -291,8 +293,9 @@ static int client_write(struct state *s, const Orlop__Entry *e, const Orlop__Req
     for (size_t i = 0; i < 16; i++) snprintf(key + 2 * i, 3, "%02x", id->client.data[i]);
     const struct client *c = map_get(&s->clients, key);
     if (c && id->number == c->number) { /* the answer is there already */
-        *why = c->err;
-        return c->err.code;
+        why->code = c->error;
+        snprintf(why->text, sizeof why->text, "%s", c->error_text);
+        return c->error;
     }
     if (c && id->number < c->number)
         return err_say(why, -ESTALE, "request %lu is older than the client's last one",

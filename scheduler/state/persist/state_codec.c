@@ -313,9 +313,9 @@ static int put_clients(struct arena *a, const struct state *s, Orlop__Snapshot *
         m->number = c->number;
         m->time_unix_ms = c->time_ms;
         m->answer = (ProtobufCBinaryData){c->answer_len, c->answer};
-        m->error = c->err.code;
-        m->error_text = c->err.text;
-        m->tenant = c->tenant;
+        m->error = c->error;
+        m->error_text = (char *) (uintptr_t) c->error_text;
+        m->tenant = (char *) (uintptr_t) c->tenant;
         out->clients[out->n_clients++] = m;
     }
     return 0;

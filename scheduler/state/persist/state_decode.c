@@ -299,9 +299,9 @@ static int get_client(struct state *s, const Orlop__SnapshotClient *m, struct er
     if (r < 0) return r;
     c->number = m->number;
     c->time_ms = m->time_unix_ms;
-    c->err.code = m->error;
-    snprintf(c->tenant, sizeof c->tenant, "%s", m->tenant);
-    snprintf(c->err.text, sizeof c->err.text, "%s", m->error_text);
+    if (state__set_client_tenant(c, m->tenant) < 0 ||
+        state__set_client_error(c, m->error, m->error_text) < 0)
+        return -ENOMEM;
     c->answer_len = m->answer.len;
     if (!m->answer.len) return 0;
     c->answer = mem_dup(m->answer.data, m->answer.len);

@@ -387,7 +387,7 @@ static void test_a_tenant_pushes_out_no_clients_of_others(void **state) {
 static const struct client *answered(struct fixture *f, uint32_t number, char *app) {
     write_as(f, number, app);
     struct client *c = list_entry(f->state.clients_by_age.prev, struct client, age);
-    c->err = (struct err){0};
+    c->error = 0;
     c->answer = mem_zalloc(c->answer_len = 48 << 10);
     return c;
 }
@@ -408,7 +408,8 @@ static void test_a_tenant_has_its_share_of_answers(void **state) {
     r.verb = ORLOP__LIFE_VERB__LIFE_STOP;
     tenancy_expect(tenancy_ask(f, ORLOP__ENTRY__WHAT_APP_LIFE, &r), 0, "");
     assert_null(oldest->answer);
-    tenancy_expect(oldest->err, -ESTALE, "was applied");
+    assert_int_equal(oldest->error, -ESTALE);
+    assert_non_null(strstr(oldest->error_text, "was applied"));
     assert_true(admins->answer && quiet->answer && newest->answer);
     assert_non_null(state_client(&f->state, f->client)->answer);
 }
