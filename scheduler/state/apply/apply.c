@@ -18,6 +18,7 @@
 #include "scheduler/state/net_growth.h"
 #include "scheduler/state/net_standalone.h"
 #include "scheduler/state/network/net.h"
+#include "scheduler/state/network/pool_change.h"
 #include "scheduler/state/place_policy.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/quota_nodes.h"

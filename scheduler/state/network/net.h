@@ -51,11 +51,6 @@ bool net_is_reached(const struct state *s, uint32_t subnet, uint32_t prefix_len)
 bool net_node_meets(const struct state *s, const struct node *n, size_t i,
                     char ret[static POOLS_TEXT_MAX]);
 
-/* Changes the pools, which requires that no network exists. Setting the current values always succeeds. */
-must_use int apply__pools(struct state *s, const struct pools *p, struct err *why);
-/* The same, but while networks exist it lets the network pool grow. */
-must_use int apply__pools_set(struct state *s, const Orlop__PoolsRequest *r, struct err *why);
-
 /* Creates a network for TENANT and A (NULL: standalone) from the validated DEF. -ENOSPC: the pool is exhausted. */
 must_use int net_create(struct state *s, struct app *a, const char *tenant,
                         const Orlop__Network *def, struct network **ret, struct err *why);
