@@ -89,8 +89,9 @@ static int check_subnet(const char *what, uint32_t subnet, uint32_t prefix_len, 
     char text[POOLS_CIDR_MAX];
     pools_format_cidr(subnet, prefix_len, text);
     if (prefix_len < least || prefix_len > most || (subnet & (UINT32_MAX >> prefix_len)) != 0)
-        return err_say(err, -EINVAL, "%s: %s is not a.b.c.d/n with n of %u to %u and no host bits",
-                       what, text, least, most);
+        return err_say(err, -EINVAL,
+                       "%s: %s must have a prefix length of %u to %u, and no host bits", what, text,
+                       least, most);
     if (is_private(subnet, prefix_len)) return 0;
     return err_say(err, -EINVAL,
                    "%s: %s is not in a private range (10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16, "
@@ -154,13 +155,29 @@ static void move_default_pool_on_overlap(const char *networks, const char *vips,
     if (!*networks) p->networks_len = NETWORKS_MOST;
 }
 
+static int explain_invalid_range(const char *text, struct err *err) {
+    char address[STR_IPV4_MAX] = "", range[POOLS_CIDR_MAX];
+    uint32_t first, len;
+    const char *slash = strchr(text, '/');
+    if (slash && (size_t) (slash - text) < sizeof address)
+        memcpy(address, text, (size_t) (slash - text));
+    if (!slash || str_to_ipv4(address, &first) < 0 || str_to_u32(slash + 1, 32, &len) < 0)
+        return err_say(err, -EINVAL,
+                       "\"%.80s\" is not an IPv4 range in CIDR notation, such as 10.64.0.0/10",
+                       text);
+
+    first &= len ? UINT32_MAX << (32 - len) : 0;
+    return err_say(err, -EINVAL, "%.80s has host bits set; the range that contains it is %s", text,
+                   pools_format_cidr(first, len, range));
+}
+
 int pools_parse(const char *networks, const char *vips, struct pools *pools, struct err *err) {
     struct pools p = *pools;
     const char *const texts[] = {networks, vips};
     uint32_t *const to[][2] = {{&p.networks, &p.networks_len}, {&p.vips, &p.vips_len}};
     for (int i = 0; i < 2; i++)
         if (*texts[i] && str_to_cidr4(texts[i], to[i][0], to[i][1]) < 0)
-            return err_say(err, -EINVAL, "\"%.80s\" is not a.b.c.d/n without host bits", texts[i]);
+            return explain_invalid_range(texts[i], err);
     move_default_pool_on_overlap(networks, vips, &p);
     int r = pools_check(&p, err);
     if (!r) r = check_no_overlap(&p, err);

@@ -320,7 +320,9 @@ static int network_pool(struct cli *cli, int argc, char **argv) {
     const struct pools_options pools = {.networks = args.operands[0]};
     if (!*pools.networks) return args_error(&pool_usage, "CIDR must not be empty");
     r = pools_check_options(&pools, &pool_usage);
-    return r ? r : pools_connect_and_set(cli, &pools);
+    if (!r) r = pools_connect_and_set(cli, &pools);
+    if (!r) printf("the network pool is now %s\n", pools.networks);
+    return r;
 }
 
 static const struct cli_command verbs[] = {

@@ -28,7 +28,7 @@ case_network_pool_grows_while_containers_run() {
     expect_output 1 "no subnet is free" orlop network create n4
     expect_output 1 "does not contain the current pool, 10.80.0.0/20" orlop network pool 10.81.0.0/18
 
-    expect_code 0 orlop network pool 10.80.0.0/18
+    expect_output 0 "pool is now 10.80.0.0/18" orlop network pool 10.80.0.0/18
     expect "warnings" "[]" "$(near_limits)"
     expect_code 0 orlop -p new -f pair.yaml up --wait
     for app in old new; do eventually '^web$' orlop -p $app exec -T client wget -qO- http://web; done
