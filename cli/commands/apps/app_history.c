@@ -86,6 +86,51 @@ static bool uses_image(const Orlop__RevisionInfo *m, const Orlop__RevisionImage 
     return false;
 }
 
+static bool is_pinned_by(const Orlop__RevisionInfo *m, const char *digest) {
+    for (size_t i = 0; i < m->n_images; i++)
+        if (str_eq(m->images[i]->digest, digest)) return true;
+    return false;
+}
+
+/* Garbage collection never removes the newest revision's images. */
+static bool is_superseded(const Orlop__AppHistory *h, const Orlop__RevisionImage *image) {
+    return *image->digest && !is_pinned_by(h->revisions[0], image->digest);
+}
+
+static bool has_superseded_images(const Orlop__AppHistory *h) {
+    for (size_t i = 0; i < h->n_revisions; i++)
+        for (size_t k = 0; k < h->revisions[i]->n_images; k++)
+            if (is_superseded(h, h->revisions[i]->images[k])) return true;
+    return false;
+}
+
+/* The images of all nodes. NULL: they are not needed, a node did not respond, or the caller may not list them. */
+static const Orlop__ImageListAnswer *
+list_stored_images(struct client *c, const Orlop__AppHistory *h, struct arena *a) {
+    Orlop__ImageListRequest q = ORLOP__IMAGE_LIST_REQUEST__INIT;
+    Orlop__ImageListAnswer *response;
+    struct err err = {0};
+    if (!h->images_listed || !has_superseded_images(h)) return NULL;
+    if (client_try(c, ORLOP__METHOD__IMAGE_LIST, &q, a, &response, &err) < 0) return NULL;
+    return *response->left_out ? NULL : response;
+}
+
+static bool is_stored(const Orlop__ImageListAnswer *stored, const char *digest) {
+    for (size_t i = 0; i < stored->n_images; i++)
+        if (str_eq(stored->images[i]->digest, digest)) return true;
+    return false;
+}
+
+static json_t *services_with_removed_images(const Orlop__AppHistory *h,
+                                            const Orlop__RevisionInfo *m,
+                                            const Orlop__ImageListAnswer *stored) {
+    json_t *list = need(json_array());
+    for (size_t i = 0; stored && i < m->n_images; i++)
+        if (is_superseded(h, m->images[i]) && !is_stored(stored, m->images[i]->digest))
+            ensure(json_array_append_new(list, json_string(m->images[i]->service)) == 0);
+    return list;
+}
+
 /* The images that differ from BEFORE's. A tag that has moved is shown with the start of its digest. */
 static json_t *changed_image_names(const Orlop__RevisionInfo *now,
                                    const Orlop__RevisionInfo *before) {
@@ -138,6 +183,14 @@ static json_t *format_deploy_result(json_t *value, const struct field_of *of) {
                         n > 1 ? " and others" : "");
 }
 
+static json_t *show_result(json_t *value, const struct field_of *of) {
+    json_auto_t *result = need(format_deploy_result(value, of));
+    const char *text = json_string_value(result);
+    if (!json_array_size(json_object_get(of->row, "images_removed"))) return json_incref(result);
+    return str_eq(text, "-") ? json_string("images removed")
+                             : json_sprintf("%s, images removed", text);
+}
+
 static json_t *show_commit(json_t *value, const struct field_of *of) {
     const char *id = json_string_value(json_object_get(value, "id"));
     (void) of;
@@ -156,12 +209,12 @@ static const struct field fields[] = {{"Revision", "revision", NULL, COLUMN, NUL
                                       {"User", "user", show_user, COLUMN, NULL},
                                       {"Services", "services", NULL, COLUMN, NULL},
                                       {"NewImages", "new_images", show_images, COLUMN, NULL},
-                                      {"Result", "failed", format_deploy_result, COLUMN, NULL},
+                                      {"Result", "failed", show_result, COLUMN, NULL},
                                       {"Changes", "changes", NULL, COLUMN, NULL},
                                       {"Commit", "commit", show_commit, COLUMN_OF_SEVERAL, NULL},
                                       {0}};
 
-static json_t *history_rows(const Orlop__AppHistory *h) {
+static json_t *history_rows(const Orlop__AppHistory *h, const Orlop__ImageListAnswer *stored) {
     json_t *all = need(json_array());
     for (size_t i = 0; i < h->n_revisions; i++) {
         const Orlop__RevisionInfo *m = h->revisions[i];
@@ -169,6 +222,8 @@ static json_t *history_rows(const Orlop__AppHistory *h) {
         json_t *row = need(render_json_of(&m->base));
         ensure(json_object_set_new(row, "services", json_integer((json_int_t) m->n_images)) == 0);
         ensure(json_object_set_new(row, "new_images", changed_image_names(m, before)) == 0);
+        ensure(json_object_set_new(row, "images_removed",
+                                   services_with_removed_images(h, m, stored)) == 0);
         ensure(json_array_append_new(all, row) == 0);
     }
     return all;
@@ -194,7 +249,10 @@ int app_history(struct cli *cli, int argc, char **argv) {
     if (!r) r = client_open(cli, &c);
     if (!r) r = get_history(c, app, &a, &history);
     for (size_t i = 0; i < history.n_revisions; i++) rows.several |= !!history.revisions[i]->commit;
-    return r ? r : rows_print(&rows, history_rows(&history));
+    if (r) return r;
+
+    const Orlop__ImageListAnswer *stored = quiet ? NULL : list_stored_images(c, &history, &a);
+    return rows_print(&rows, history_rows(&history, stored));
 }
 
 /* --- diff ------------------------------------------------------------------------------------ */

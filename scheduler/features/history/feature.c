@@ -7,6 +7,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/revision.h"
+#include "proto/model/tenant.h"
 #include "scheduler/api/handlers.h"
 #include "scheduler/fanout/fanout.h"
 #include "scheduler/features/descriptors.h"
@@ -157,6 +158,7 @@ static void handle_history(struct sched *s, struct bus_stream *stream,
     SCOPED_ARENA(arena, API_BUDGET_BYTES);
     const struct spec *target = app_history_rollback_target(a);
     m.rollback_revision = target ? target->revision : 0;
+    m.images_listed = !tenant_of(a->name).set;
     respond(stream, &arena, list_revisions(a, &arena, &m) ? &m.base : NULL);
 }
 

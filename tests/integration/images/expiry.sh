@@ -48,6 +48,7 @@ case_superseded_images_expire() {
 
 case_older_revisions_remain_without_their_images() {
     expect "revisions" 15 "$(orlop -p shop app history --format json | jq length)"
+    expect "revisions without images" "4 2 1" "$(orlop -p shop app history | awk '/images removed/ {print $1}' | xargs)"
     expect_code 0 orlop -p shop app rollback --to 2
     expect_output 0 '^1$' orlop -p shop exec -T web sh -c 'echo $VERSION'
 }
