@@ -61,7 +61,7 @@ static const char *image_entry_state(const struct image_locations *all, const st
                                      unsigned holders) {
     if (image_locations_is_missing(all)) return "missing";
     if (n && !n->up) return "node down";
-    return holders & (HOLDER_CONTAINER | HOLDERS_DEPLOYED) ? "in use" : "unused";
+    return holders & (HOLDER_CONTAINER | HOLDERS_DEPLOYED) ? "in use" : "held";
 }
 
 static void add_image_backup(const struct state *s, const struct selected_image *image,

@@ -37,7 +37,7 @@ id=$(orlop image ls -q --filter reference=old)
 expect "the image of an earlier revision" "untagged old:latest" "$(orlop image rm old)"
 expect_output 0 'not deleted: an earlier revision' orlop image rm "$id"
 expect_code 0 orlop app rollback --dry-run
-expect_output 0 "^old@${id:0:19} +image +a .* unused" orlop data ls
+expect_output 0 "^old@${id:0:19} +image +a .* held" orlop data ls
 expect_output 0 '^deleted' orlop image rm --force "$id"
 eventually "^old@${id:0:19} +image +a .* missing" orlop data ls
 

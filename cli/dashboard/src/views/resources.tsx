@@ -49,7 +49,7 @@ function describeBackup(d: DataInfo): string {
 
 function toneOfData({ state }: DataInfo): "good" | "idle" | "warn" {
   if (state === "in use") return "good";
-  return state === "unused" ? "idle" : "warn";
+  return state === "unused" || state === "held" ? "idle" : "warn";
 }
 
 const DATA: Column<DataInfo>[] = [
