@@ -39,6 +39,7 @@ case_only_copy_blocks_the_removal() {
     machine_kill 1
     machine_boot 1
     eventually '^third@.* m2 +node down' o data ls
+    expect_output 0 'incomplete result: node m2 is down' o image prune --force
     expect_output 1 'only copy of .*image second@.*--force' o node rm m2
 }
 
