@@ -5,6 +5,7 @@
 
 #include "proto/base/disk.h"
 #include "proto/base/str.h"
+#include "proto/model/shared_ns.h"
 #include "scheduler/core/feature.h"
 #include "scheduler/core/task_report.h"
 #include "scheduler/plan/plan.h"
@@ -167,6 +168,25 @@ static char *start_condition_blocker(struct blockers *b, const struct service *s
     return *text || !svc->oneoff ? text : blocker_of_swap(b->d, svc->app->name);
 }
 
+/* Whether the replica of OWNER in SLOT will not run again without a command. OWNER may be NULL. */
+static bool has_ended(const struct service *owner, uint32_t slot) {
+    if (!owner || !rule_wanted(owner) || !rule_active(owner)) return true;
+    const struct task *t = rule_newest(owner->app->state, owner, slot);
+    return t && rule_current(t) && rule_final(t) && !rule_replaceable(t);
+}
+
+/* A one-off container does not start the services whose namespaces it shares. NULL: it may yet join them. */
+static char *shared_namespace_blocker(struct blockers *b, const struct task *t) {
+    const char *owners[SHARED_NS_MAX];
+    const size_t n = t->service->oneoff ? shared_ns_services(t->def->def, owners) : 0;
+    for (size_t i = 0; i < n; i++)
+        if (has_ended(map_get(&t->service->app->services, owners[i]), t->slot))
+            return or_no_blocker(describe_printf(
+                b->d, "it shares a namespace of %s, which is not running. Run `orlop up %s` first",
+                owners[i], owners[i]));
+    return NULL;
+}
+
 /* --- placement ------------------------------------------------------------------------------- */
 
 /* The planner's reason names a command if it knows a specific one. */
@@ -218,6 +238,7 @@ static char *pending_blocker(struct blockers *b, const struct task *t) {
     if (spec_is_global(t->def)) home = state_node_numbered(b->d->s, t->slot);
     if (is_unreachable(home)) return describe_down_node(b->d, home, resource, t);
     char *text = start_condition_blocker(b, t->service, t->def);
+    if (!text) text = shared_namespace_blocker(b, t);
     if (text) return text;
     describe_trouble(b->d, t, &why);
     switch (why.code) {

@@ -189,6 +189,24 @@ expect "wait" 'container "made-cat-1" exited with status code 7 7' "$(tr '\n' ' 
 expect_code 7 orlop -p made wait cat # who comes late is told, too
 orlop -p made down >/dev/null 2>&1 || fail "down made"
 
+# --no-deps does not start the service whose namespace it shares, so it cannot wait for one that has exited or is stopped.
+cat >shared.yaml <<'YAML'
+name: shared
+services:
+  owner: {image: busybox, command: [sh, -c, "until [ -e /end ]; do sleep 0.1; done"], stop_grace_period: 0s}
+  guest: {image: busybox, network_mode: "service:owner"}
+YAML
+shared() { orlop -f shared.yaml "$@" </dev/null; }
+expect_code 0 shared up owner
+expect_code 0 shared run --rm -T --no-deps guest true
+shared exec -T owner touch /end
+eventually Exited shared ps -a owner
+expect_output 6 "namespace of owner, which is not running" shared run --rm -T --no-deps --wait-timeout 1 guest true
+expect_code 0 shared up --force-recreate owner
+expect_code 0 shared stop owner
+expect_output 6 "namespace of owner, which is not running" shared run --rm -T --no-deps --wait-timeout 1 guest true
+expect_code 0 shared down
+
 run -d web sleep inf >/dev/null || fail "run -d"
 expect_code 0 orlop down
 expect_match "down calls a one-off as ps does" 'o-web-run-[0-9a-f]+: (stopping|removed)' "$out"
