@@ -8,6 +8,7 @@
 
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/model/settings.h"
 #include "proto/model/tenant.h"
 #include "runtime/container/cgroup.h"
 
@@ -30,12 +31,12 @@ static bool mounts_data(const Orlop__Service *s) {
 }
 
 bool oom_rank_depends_on_usage(const Orlop__TaskSpec *task) {
-    return !task->spec->oom_score_adj && !tenant_of(task->app).set && reserved_bytes(task);
+    return !settings_has_oom_score(task->spec) && !tenant_of(task->app).set && reserved_bytes(task);
 }
 
 enum oom_rank oom_rank_of(const Orlop__TaskSpec *task, bool has_anonymous_volumes,
                           uint64_t used_bytes) {
-    if (task->spec->oom_score_adj) return OOM_RANK_EXPLICIT;
+    if (settings_has_oom_score(task->spec)) return OOM_RANK_EXPLICIT;
     if (tenant_of(task->app).set) return OOM_RANK_OTHER;
     if (reserved_bytes(task) && used_bytes <= reserved_bytes(task))
         return OOM_RANK_WITHIN_RESERVATION;

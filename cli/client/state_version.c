@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "proto/model/settings.h"
 #include "proto/model/state_version.h"
 
 int client_state_version(struct client *c, uint32_t *ret) {
@@ -38,8 +39,19 @@ static int drop_unsupported_order(struct client *c, const Orlop__App *app) {
     return r;
 }
 
+/* An older leader would see the unknown field as a change, and replace the containers. Its nodes use a score of 0 anyway. */
+static int drop_unsupported_oom_score(struct client *c, const Orlop__App *app) {
+    uint32_t version = 0;
+    if (!settings_app_has_zero_oom_score(app)) return 0;
+
+    const int r = client_state_version(c, &version);
+    if (!r) settings_drop_unsupported(app, version);
+    return r;
+}
+
 int client_check_app_supported(struct client *c, const Orlop__App *app) {
-    const int r = drop_unsupported_order(c, app);
+    int r = drop_unsupported_order(c, app);
+    if (!r) r = drop_unsupported_oom_score(c, app);
     if (r) return r;
 
     const enum gated_setting newest = gated_newest_setting_in_app(app);

@@ -127,7 +127,7 @@ static void search_domains(struct cf_manifest *m, Orlop__Service *s, const struc
 
 #define READ_FLAG(key) cf_get_bool(n, key)
 #define READ_TRISTATE(key) cf_get_bool(n, key)
-#define READ_INT(key) (int32_t) cf_int(cf_get(n, key))
+#define READ_SCORE(key) (int32_t) cf_int(cf_get(n, key))
 #define READ_SIZE(key) (cf_get(n, key)->negative ? 0 : cf_get(n, key)->u)
 #define READ_DOMAIN(key) cf_m_text(m, cf_get_str(n, key))
 #define READ(kind, key, service, ...)                                                              \
@@ -137,6 +137,7 @@ void cf_m_runtime(struct cf_manifest *m, Orlop__Service *s, const struct cf_node
     const char *cgroup = cf_get_str(n, "cgroup");
     const struct cf_node *options = cf_get(n, "security_opt");
     SETTINGS(READ)
+    s->oom_score_adj_is_zero = cf_get(n, "oom_score_adj") && !s->oom_score_adj;
     cf_m_joins(m, s, n);
     host_uts(m, s, n);
     s->host_cgroup = cgroup && str_eq(cgroup, "host");

@@ -370,6 +370,7 @@ static const struct cf_table provider_table = {KEYS(provider_keys)};
 /* ---- a service ---- */
 
 #define TRISTATE FLAG, .flags = CF_KEEP
+#define SCORE INT, .flags = CF_KEEP
 #define DOMAIN TEXT
 #define SETTING(kind, key, service, sandbox, least, most, ...)                                     \
     {#key, kind, .min = (least), .max = (most), DOES},

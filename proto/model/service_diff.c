@@ -26,6 +26,7 @@ static bool same_field(const Orlop__Service *a, const Orlop__Service *b,
 static const char *field_to_setting_name(const char *field) {
     if (str_starts(field, "has_")) field += strlen("has_");
     if (str_eq(field, "image_digest")) return "image";
+    if (str_eq(field, "oom_score_adj_is_zero")) return "oom_score_adj";
     if (str_eq(field, "never_pull")) return "pull_policy";
     if (str_eq(field, "start_needs_lease") || str_eq(field, "lease_extra_ms")) return "standby";
     if (str_starts(field, "stop_grace")) return "stop_grace_period";

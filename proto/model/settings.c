@@ -6,7 +6,24 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "state_version.h"
+
 enum { DOMAIN_MAX = 63 };
+
+bool settings_has_oom_score(const Orlop__Service *s) {
+    return s->oom_score_adj || s->oom_score_adj_is_zero;
+}
+
+bool settings_app_has_zero_oom_score(const Orlop__App *app) {
+    for (size_t i = 0; i < app->n_services; i++)
+        if (app->services[i]->oom_score_adj_is_zero) return true;
+    return false;
+}
+
+void settings_drop_unsupported(const Orlop__App *app, uint32_t rules) {
+    for (size_t i = 0; rules < RULES_ZERO_OOM_SCORE && i < app->n_services; i++)
+        app->services[i]->oom_score_adj_is_zero = false;
+}
 
 void settings_copy(const Orlop__Service *s, Orlop__SandboxSpec *to) {
 #define COPY(kind, key, service, sandbox, ...) to->sandbox = s->service;
@@ -34,7 +51,7 @@ static int check_domain(const char *s, struct err *err) {
 #define CHECK_FLAG(...) 0
 #define CHECK_TRISTATE(...) 0
 #define CHECK_SIZE(...) 0
-#define CHECK_INT(key, v, min, max) check_range(key, v, min, max, err)
+#define CHECK_SCORE(key, v, min, max) check_range(key, v, min, max, err)
 #define CHECK_DOMAIN(key, v, min, max) check_domain(v, err)
 #define CHECK(kind, key, service, sandbox, min, max, ...)                                          \
     if (r == 0) r = CHECK_##kind(#key, s->sandbox, min, max);

@@ -5,18 +5,20 @@
 #ifndef ORLOP_PROTO_MODEL_SETTINGS_H
 #define ORLOP_PROTO_MODEL_SETTINGS_H
 
+#include <stdbool.h>
+
 #include "keeper.pb-c.h"
 #include "manifest.pb-c.h"
 #include "proto/base/err.h"
 
-/* ROW(kind, Compose key, Service field, SandboxSpec field, min and max of an INT, whether it also applies to a
+/* ROW(kind, Compose key, Service field, SandboxSpec field, min and max of a SCORE, whether it also applies to a
  * micro-VM's monitor, the condition on service `s` that tenants are denied, its description in the error)
- * Kinds: FLAG; TRISTATE, a flag whose `false` stays in the Compose model; INT; SIZE; DOMAIN. */
+ * Kinds: FLAG; TRISTATE, a flag whose `false` stays in the Compose model; SCORE, an integer whose 0 also stays; SIZE; DOMAIN. */
 /* clang-format off */
 #define SETTINGS(ROW)                                                                              \
     ROW(DOMAIN,   domainname,    domainname,     domainname,    0,     0,    false, false, "")     \
     ROW(TRISTATE, init,          init,           init,          0,     0,    false, false, "")     \
-    ROW(INT,      oom_score_adj, oom_score_adj,  oom_score_adj, -1000, 1000, true,                 \
+    ROW(SCORE,    oom_score_adj, oom_score_adj,  oom_score_adj, -1000, 1000, true,                 \
         s->oom_score_adj < 0, "an oom_score_adj below 0")                                          \
     ROW(FLAG,     privileged,    privileged,     privileged,    0,     0,    false,                \
         s->privileged && !microvm_wanted(s), "privileged")                                         \
@@ -25,6 +27,11 @@
     ROW(FLAG,     stdin_open,    stdin_open,     stdin_open,    0,     0,    true,  false, "")     \
     ROW(FLAG,     tty,           tty,            tty,           0,     0,    true,  false, "")
 /* clang-format on */
+
+bool settings_has_oom_score(const Orlop__Service *s);
+bool settings_app_has_zero_oom_score(const Orlop__App *app);
+/* An older scheduler would include the unknown field in the service's hash. RULES is the cluster's state version. */
+void settings_drop_unsupported(const Orlop__App *app, uint32_t rules);
 
 /* Strings are borrowed from S. */
 void settings_copy(const Orlop__Service *s, Orlop__SandboxSpec *to);

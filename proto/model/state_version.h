@@ -93,6 +93,7 @@ enum {
     RULES_SHARED_BACKUPS = 10, /* backups include volumes that several apps use */
     RULES_DIFFERENCES = 10,    /* nodes read CaptureRequest.as_patches, and verify staged copies */
     RULES_LARGER_LIMITS = 10,  /* more snapshots, routes, sources, secrets, tokens and networks */
+    RULES_ZERO_OOM_SCORE = 10, /* Service.oom_score_adj_is_zero, not part of a service's hash */
 
     RULES_NEWEST = 10,
 };

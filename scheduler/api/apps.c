@@ -9,6 +9,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/microvm.h"
+#include "proto/model/settings.h"
 #include "proto/model/tenant.h"
 #include "redact.h"
 #include "scheduler/core/feature.h"
@@ -42,6 +43,7 @@ static int admit_app(const struct sched *s, const Orlop__App *app, char *const *
     feature_each (f, admit_images) r = r ? r : f->admit_images(s, app, only, n_only, why);
     feature_each (f, prepare_app) r = r ? r : f->prepare_app(&s->state, app, a, why);
     microvm_set_page_table_reservations(app, s->state.rules);
+    settings_drop_unsupported(app, s->state.rules);
     return r;
 }
 

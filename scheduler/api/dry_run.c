@@ -11,6 +11,7 @@
 #include "proto/base/str.h"
 #include "proto/model/microvm.h"
 #include "proto/model/service_diff.h"
+#include "proto/model/settings.h"
 #include "proto/model/tenant.h"
 #include "scheduler/core/feature.h"
 #include "scheduler/fanout/fanout.h"
@@ -384,6 +385,7 @@ void api__dry_run(struct sched *s, struct bus_stream *stream, const ProtobufCMes
     feature_each (f, prepare_app)
         r = r || !applies ? r : f->prepare_app(&s->state, apply.app, &arena, &why);
     if (applies) microvm_set_page_table_reservations(apply.app, s->state.rules);
+    if (applies) settings_drop_unsupported(apply.app, s->state.rules);
     if (!r) r = apply_admits(&s->state, e.what_case, request_in_entry(&e), &why);
     if (r < 0) {
         bus_fail(stream, r, "%s", r == -ENOMEM ? "out of memory" : why.text);

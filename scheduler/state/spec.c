@@ -207,6 +207,7 @@ int spec_hash_service(const struct spec *p, struct spec_service *out) {
     bare.n_routes = 0;
     bare.unread_labels = NULL;
     bare.never_pull = false;
+    bare.oom_score_adj_is_zero = false; /* older releases ran the same file without it */
     auto_free Orlop__Port *ports = mem_array(bare.n_ports + 1, sizeof *ports);
     auto_free Orlop__Port **list = mem_array(bare.n_ports + 1, sizeof *list);
     auto_free Orlop__ContentUse **secrets =

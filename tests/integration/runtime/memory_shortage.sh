@@ -47,6 +47,27 @@ case_scores_follow_the_ranks() {
     await_score modest $((ordinary - 800))
 }
 
+case_an_explicit_zero_wins_and_recreates_nothing() {
+    zero() { orlop -p zero -f zero.yaml "$@" </dev/null; }
+    write_app() { # KEYS-OF-FILES
+        local idle='image: busybox, command: [sleep, 1d], stop_grace_period: 0s, volumes: ["data:/data"]'
+        echo "{services: {files: {$idle, $1}, ranked: {$idle}}, volumes: {data: }}" >zero.yaml
+    }
+    write_app ""
+    expect_code 0 zero up
+    local container
+    container=$(zero ps -q files)
+
+    write_app "oom_score_adj: 0"
+    expect_code 0 zero up
+    expect "the container" "$container" "$(zero ps -q files)"
+
+    expect_code 0 zero up --force-recreate
+    eventually "^$((ordinary - 400))\$" zero exec -T ranked cat /proc/1/oom_score_adj
+    expect_output 0 '^0$' zero exec -T files cat /proc/1/oom_score_adj
+    expect_code 0 zero down --volumes
+}
+
 case_own_limit_is_no_shortage() {
     allocate limited 32
     eventually 'shop-limited-1 ran out of memory.*raise' problem service.oom_killed
