@@ -12,7 +12,7 @@ add_library(orlop_agent_dns STATIC dns/dns.c dns/handover.c dns/listener.c dns/m
 target_link_libraries(orlop_agent_dns PUBLIC orlop_options orlop_attach orlop_base orlop_keeper_client orlop_proto PkgConfig::libuv)
 
 # The shared thread pool, and dedicated threads.
-add_library(orlop_agent_threads STATIC core/job_thread.c core/work_queue.c)
+add_library(orlop_agent_threads STATIC core/job_thread.c core/job_pool.c core/work_queue.c)
 target_link_libraries(orlop_agent_threads PUBLIC orlop_options orlop_base PkgConfig::libuv)
 
 add_library(orlop_agent_env STATIC prepare/env.c)

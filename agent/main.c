@@ -596,7 +596,8 @@ int agent_main(int argc, char **argv) {
     struct options o = {0};
     struct err err = {0};
     mem_tune_daemon();
-    workq_set_threadpool_size();
+    /* libuv's pool only looks up log servers. With its default size, two slow lookups would delay all others. */
+    ensure(setenv("UV_THREADPOOL_SIZE", "40", 1) == 0); /* fails only without memory */
     log_init("agent");
     struct process *p = mem_zalloc(sizeof *p);
     if (!p || parse(argc, argv, &o) < 0) {

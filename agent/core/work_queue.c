@@ -3,17 +3,9 @@
 
 #include <errno.h>
 #include <stdint.h>
-#include <stdio.h>
-#include <stdlib.h>
 
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-
-void workq_set_threadpool_size(void) {
-    char text[16];
-    snprintf(text, sizeof text, "%d", WORKQ_ALL);
-    ensure(setenv("UV_THREADPOOL_SIZE", text, 1) == 0); /* fails only without memory */
-}
 
 void workq_init(struct workq *t, uv_loop_t *loop, size_t most) {
     *t = (struct workq){.loop = loop, .most = most};
@@ -48,15 +40,14 @@ static struct workq_job *pick_next_job(const struct workq *t) {
 
 static void start_job(struct workq *t, struct workq_job *j);
 
-static void run_job(uv_work_t *w) {
+static void run_job(struct pool_job *w) {
     struct workq_job *j = container_of(w, struct workq_job, work);
     j->run(j->ctx);
 }
 
 /* No waiting job could start before, so the free thread admits at most one. AFTER comes last, because it may free the queue. */
-static void job_done(uv_work_t *w, int status) {
+static void job_done(struct pool_job *w) {
     struct workq_job *j = container_of(w, struct workq_job, work);
-    (void) status;
     fair_share_release(&j->share);
     struct workq_job *next = pick_next_job(j->threads);
     if (next) start_job(j->threads, next);
@@ -66,8 +57,7 @@ static void job_done(uv_work_t *w, int status) {
 static void start_job(struct workq *t, struct workq_job *j) {
     list_del(&j->share.node);
     list_add_tail(&t->taken, &j->share.node);
-    int r = uv_queue_work(t->loop, &j->work, run_job, job_done);
-    ensure(r == 0); /* fails only for a NULL callback */
+    job_pool_submit(t->loop, &j->work, run_job, job_done);
 }
 
 int workq_check_queue_limit(const struct workq *t, const char *of, struct err *why) {

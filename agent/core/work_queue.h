@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Fair scheduling on libuv's thread pool. Some jobs take minutes, so each class of work has its own threads. Within
+/* Fair scheduling on the thread pool. Some jobs take minutes, so each class of work has its own threads. Within
  * a class, tenants and non-tenants get equal shares, and one tenant at most half of the tenants' share. A free
  * thread goes to the owner with the fewest running jobs.
  * Call on the event loop. RUN runs in the pool and AFTER on the loop; the caller keeps the job alive until AFTER. */
@@ -8,6 +8,7 @@
 
 #include <uv.h>
 
+#include "agent/core/job_pool.h"
 #include "proto/base/err.h"
 #include "proto/model/fair_share.h"
 
@@ -44,13 +45,10 @@ typedef void workq_fn(void *ctx);
 struct workq_job {
     struct fair_share share; /* in `waiting`, then in `taken` */
     struct workq *threads;
-    uv_work_t work;
+    struct pool_job work;
     workq_fn *run, *after;
     void *ctx;
 };
-
-/* Sets the size of libuv's pool. Call before the first job. */
-void workq_set_threadpool_size(void);
 
 void workq_init(struct workq *t, uv_loop_t *loop, size_t most);
 

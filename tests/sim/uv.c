@@ -135,7 +135,7 @@ static struct pool {
 } pools[array_len(sim.processes)];
 
 struct job {
-    uv_work_t *work;
+    struct pool_job *work;
     struct job *next;
 };
 
@@ -156,14 +156,14 @@ static struct pool *pool_here(void) {
 static void pool_go_on(struct pool *p);
 
 static void job_done(void *arg) {
-    uv_work_t *w = arg;
-    w->after_work_cb(w, 0);
+    struct pool_job *w = arg;
+    w->done(w);
 }
 
 static void job_run(void *arg) {
-    uv_work_t *w = arg;
+    struct pool_job *w = arg;
     struct pool *p = pool_here();
-    w->work_cb(w);
+    w->run(w);
     p->busy--;
     bool late = sim_chance(20); /* so that its task may be gone by then */
     sim_after_us(sim.who, sim_delay_us(50, late ? 60000000 : 20000), job_done, w);
@@ -181,17 +181,16 @@ static void pool_go_on(struct pool *p) {
     }
 }
 
-int uv_queue_work(uv_loop_t *loop, uv_work_t *w, uv_work_cb run, uv_after_work_cb after) {
+void job_pool_submit(uv_loop_t *loop, struct pool_job *w, pool_job_fn *run, pool_job_fn *done) {
     struct pool *p = pool_here();
     struct job *j = mem_zalloc(sizeof *j);
-    w->loop = loop;
-    w->work_cb = run;
-    w->after_work_cb = after;
+    (void) loop;
+    w->run = run;
+    w->done = done;
     j->work = w;
     *p->last = j;
     p->last = &j->next;
     pool_go_on(p);
-    return 0;
 }
 
 /* --- a thread of its own ----------------------------------------------------------------------- */

@@ -63,6 +63,8 @@ list_counts() {
         threads=$(find "/proc/$pid/task" -mindepth 1 -maxdepth 1 | wc -l)
         # The keeper's are as many as starts were ever under way at once, and never more than 8 beside its own and the watchdog.
         [ "$r" != keeper ] || [ "$threads" -gt 10 ] || threads=10
+        # The agent also starts threads on demand: up to 41 for its pool, beside about 16 others.
+        [ "$r" != agent ] || [ "$threads" -gt 60 ] || threads=60
         echo "$r-threads $threads"
     done
     echo "mounts $(wc -l <"/proc/$(holder agent)/mountinfo")"

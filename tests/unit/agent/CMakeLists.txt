@@ -72,3 +72,5 @@ orlop_unit_test(test_agent_view SOURCES test_view.c LIBS orlop_agent orlop_keepe
 set_tests_properties(unit/test_agent_view PROPERTIES SKIP_RETURN_CODE 77)
 orlop_unit_test(test_usage_ledger SOURCES test_usage_ledger.c LIBS orlop_agent_core)
 orlop_unit_test(test_metric_files SOURCES test_metric_files.c LIBS orlop_agent)
+orlop_unit_test(test_agent_job_pool SOURCES test_job_pool.c LIBS orlop_agent_threads)
+target_link_options(test_agent_job_pool PRIVATE -Wl,--wrap=uv_thread_create_ex)

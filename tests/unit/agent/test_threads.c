@@ -147,7 +147,6 @@ static void test_looks_do_not_pile_up(void **state) {
 #define T(t) cmocka_unit_test_setup_teardown(t, begin, end)
 
 int main(void) {
-    workq_set_threadpool_size();
     const struct CMUnitTest tests[] = {T(test_no_kind_of_work_waits_for_another),
                                        T(test_a_tenant_leaves_room),
                                        T(test_a_tenants_questions_do_not_pile_up),

@@ -657,7 +657,6 @@ static void test_a_filtered_prune_spares_what_it_does_not_name(void **state) {
 }
 
 int main(void) {
-    workq_set_threadpool_size();
     const struct CMUnitTest tests[] = {
         T(test_import_large_then_list_inspect_resolve),
         T(test_image_is_fetched_from_who_has_it),
