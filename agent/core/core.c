@@ -178,7 +178,8 @@ void core_init(struct core *c, const struct core_ops *ops, void *ctx) {
                            .services = astore_services(c->store),
                            .facts = astore_facts(c->store),
                            .volumes_gone = astore_volumes_gone(c->store),
-                           .boot = astore_info(c->store)->boot};
+                           .boot = astore_info(c->store)->boot,
+                           .journal = astore_task_journal(c->store)};
     rec_init(&c->rec, &in, log_transition, c);
 }
 

@@ -50,6 +50,7 @@ void rec__free_apps(struct rec *r);
 /* wakeups.c. The rec__wait functions are for the task that is being advanced. */
 void rec__wait_in(struct task *t, struct list *queue);
 void rec__wait_for_service(struct task *t, const char *name); /* of T's app */
+void rec__mark_unsettled(struct rec *r, struct task *t);
 void rec__wake_task(struct rec *r, struct task *t);
 void rec__wake_queue(struct rec *r, struct list *queue);
 /* Wakes the tasks that a change of T may concern. */

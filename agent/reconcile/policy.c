@@ -154,8 +154,29 @@ static void find_takers(struct rec *r) {
     r->knows_takers = e == 0;
 }
 
+static bool search_taker(const struct rec *r, const struct task *t) {
+    void *value;
+    for (size_t i = 0; map_next(r->in.services, &i, NULL, &value);) {
+        const Orlop__ViewService *s = ((const struct astore_object *) value)->message;
+        if (!str_eq(s->app, t->st->spec->app) || !str_eq(s->service, t->st->spec->service))
+            continue;
+
+        for (size_t k = 0; k < s->n_endpoints; k++) {
+            const Orlop__Endpoint *e = s->endpoints[k];
+            if (e->serving && !e->leaving && !str_eq(e->task, t->id)) return true;
+        }
+    }
+    return false;
+}
+
 bool rec__drain_helps(struct rec *r, const struct task *t) {
+    enum { SEARCHES_MAX = 2 }; /* enough when one replica is updated */
     if (!t->st || t->st->spec->n_addresses == 0) return false;
+    if (r->taker_searches < SEARCHES_MAX) {
+        r->taker_searches++;
+        return search_taker(r, t);
+    }
+
     if (!r->knows_takers) find_takers(r);
     return t->has_taker || !r->knows_takers; /* without memory it may */
 }

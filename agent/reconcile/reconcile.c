@@ -42,7 +42,11 @@ void rec__set_reason(struct task *t, const char *fmt, ...) {
 
 /* ST is NULL for a stray. */
 static int add_task(struct rec *r, const char *id, const struct astore_task *st) {
-    if (map_get(&r->tasks, id)) return 0;
+    struct task *known = map_get(&r->tasks, id);
+    if (known) {
+        rec__mark_unsettled(r, known);
+        return 0;
+    }
 
     auto_free struct task *t = mem_zalloc(sizeof *t);
     if (!t || strlen(id) >= sizeof t->id) return -ENOMEM;
@@ -59,37 +63,45 @@ static int add_task(struct rec *r, const char *id, const struct astore_task *st)
         rec__leave_app(r, t);
         return -ENOMEM;
     }
-    t = NULL;
+    rec__mark_unsettled(r, steal_ptr(&t));
     return 0;
 }
 
 static void delete_task(struct rec *r, struct task *t) {
+    if (map_get(r->in.tasks, t->id)) r->has_all_rows = false; /* it was assigned again meanwhile */
     rec__cancel_wakeups(r, t);
     rec__leave_app(r, t);
     mem_free(map_del(&r->tasks, t->id));
 }
 
-/* Whether the next row with an assignment, from *POS on, has ST. If so, *POS moves past it. */
-static bool is_next_row(const struct rec *r, size_t *pos, const struct astore_task *st) {
-    void *value;
-    for (size_t at = *pos; map_next(&r->tasks, &at, NULL, &value); *pos = at) {
-        const struct task *t = value;
-        if (!t->st) continue;
-        if (t->st == st) *pos = at;
-        return t->st == st;
+static int add_all_stored_tasks(struct rec *r) {
+    const char *id;
+    void *st;
+    int e = 0;
+    for (size_t i = 0; e == 0 && map_next(r->in.tasks, &i, &id, &st);) e = add_task(r, id, st);
+    return e;
+}
+
+static int add_changed_tasks(struct rec *r) {
+    int e = 0;
+    for (uint64_t n = r->journal_count; e == 0 && n < r->in.journal->count; n++) {
+        const char *id = task_journal_at(r->in.journal, n);
+        const struct astore_task *st = map_get(r->in.tasks, id);
+        if (st) e = add_task(r, id, st);
     }
-    return false;
+    return e;
 }
 
 /* A row for every task of the store and of the keeper's list; the only allocation of a step but the actions.
  * No other event makes one: it may be late, and of a task that is deleted. */
 static int attach(struct rec *r, const struct rec_event *ev) {
-    const char *key;
-    void *value;
-    int e = 0;
-    /* Both maps are in the order of arrival, which spares known tasks a lookup. */
-    for (size_t i = 0, row = 0; e == 0 && map_next(r->in.tasks, &i, &key, &value);)
-        if (!is_next_row(r, &row, value)) e = add_task(r, key, value);
+    const bool knows_changes =
+        r->has_all_rows && task_journal_reaches(r->in.journal, r->journal_count);
+    int e = knows_changes ? add_changed_tasks(r) : add_all_stored_tasks(r);
+    if (e < 0) return e;
+    r->has_all_rows = true;
+    r->journal_count = r->in.journal->count;
+
     for (size_t i = 0; e == 0 && ev->kind == REC_EV_LISTED && i < ev->n_list; i++)
         e = add_task(r, ev->list[i].task, NULL);
     return e;
@@ -442,9 +454,28 @@ static bool is_at_rest(const struct task *t) {
     return t->state == TASK_RUNNING && st->want == ORLOP__WANT__WANT_RUN && !has_orders;
 }
 
+static void dispatch_to_unsettled_tasks(struct rec *r, const struct rec_event *ev) {
+    list_each_safe (it, &r->unsettled) {
+        struct task *t = list_entry(it, struct task, wakeup.unsettled);
+        if (is_at_rest(t) && list_empty(&t->wakeup.due))
+            list_del(it);
+        else
+            rec__wake_task(r, t);
+    }
+    list_each (it, &r->unsettled)
+        on_node_event(r, list_entry(it, struct task, wakeup.unsettled), ev);
+}
+
+static void dispatch_to_all_tasks(struct rec *r, const struct rec_event *ev) {
+    void *t;
+    for (size_t i = 0; map_next(&r->tasks, &i, NULL, &t);) rec__wake_task(r, t);
+    for (size_t i = 0; map_next(&r->tasks, &i, NULL, &t);) on_node_event(r, t, ev);
+}
+
 static void dispatch_node_event(struct rec *r, const struct rec_event *ev) {
     if (ev->kind == REC_EV_LISTED) note_newest_entries(r, ev);
     if (ev->kind == REC_EV_SET) r->knows_takers = false;
+    if (ev->kind == REC_EV_SET) r->taker_searches = 0;
     if (ev->kind == REC_EV_VIEW) r->view_idx = ev->idx;
     if (ev->kind == REC_EV_LISTED) r->keeper_up = true;
     if (ev->kind == REC_EV_KEEPER_LOST) r->keeper_up = false;
@@ -455,11 +486,11 @@ static void dispatch_node_event(struct rec *r, const struct rec_event *ev) {
     if (ev->kind == REC_EV_HALT && !r->halting) r->hurry_ms = r->now_ms + REC_HALT_MS;
     if (ev->kind == REC_EV_HALT) r->halting = true;
 
-    void *t;
-    bool is_update = (ev->kind == REC_EV_SET || ev->kind == REC_EV_VIEW) && !r->halting;
-    for (size_t i = 0; map_next(&r->tasks, &i, NULL, &t);)
-        if (!is_update || !is_at_rest(t)) rec__wake_task(r, t);
-    for (size_t i = 0; map_next(&r->tasks, &i, NULL, &t);) on_node_event(r, t, ev);
+    const bool is_update = (ev->kind == REC_EV_SET || ev->kind == REC_EV_VIEW) && !r->halting;
+    if (is_update)
+        dispatch_to_unsettled_tasks(r, ev);
+    else
+        dispatch_to_all_tasks(r, ev);
     if (r->halting) rec__recount_dependants(r);
 }
 
@@ -487,6 +518,7 @@ int rec_step(struct rec *r, const struct rec_event *ev, struct rec_actions *out)
 void rec_init(struct rec *r, const struct rec_input *in, rec_trace_cb trace, void *ctx) {
     *r = (struct rec){.in = *in, .lease_end_ms = INT64_MIN, .trace = trace, .trace_ctx = ctx};
     list_init(&r->due);
+    list_init(&r->unsettled);
     list_init(&r->slot_waiters);
 }
 

@@ -8,6 +8,7 @@
 #define ORLOP_AGENT_RECONCILE_RECONCILE_H
 
 #include "agent/reconcile/task.h"
+#include "agent/store/task_journal.h"
 #include "proto/base/map.h"
 #include "proto/base/ratelimit.h"
 #include "proto/base/vec.h"
@@ -154,6 +155,7 @@ struct rec_input {
     const struct map *facts;         /* completed one-shot services, by "app/service" */
     const struct strv *volumes_gone; /* volumes to remove */
     uint64_t boot;
+    const struct task_journal *journal; /* of TASKS */
 };
 
 typedef void (*rec_trace_cb)(void *ctx, const struct task *t, const char *from, const char *to,
@@ -177,16 +179,20 @@ struct rec {
     struct map tasks;          /* struct task */
     struct map apps;           /* struct rec_app */
     struct list due;           /* tasks to be advanced */
+    struct list unsettled;     /* at least the tasks that are not at rest; see wakeups.c */
     struct list slot_waiters;  /* see wakeups.c */
     VEC(struct task *) timers; /* a heap, with room for all tasks */
     uint64_t tasks_added;
     struct rec_input in;
-    bool keeper_up;       /* its list was received on this connection */
-    bool halting;         /* the node is shutting down */
-    bool knows_takers;    /* has_taker is up to date */
-    bool leased;          /* the node's lease is valid */
-    int64_t lease_end_ms; /* if not, when it ended; INT64_MIN: there was none */
-    uint64_t view_idx;    /* version of the applied network configuration */
+    uint64_t journal_count;  /* the entries of in.journal that have been read */
+    bool has_all_rows;       /* for the tasks that the store had by then */
+    unsigned taker_searches; /* since the last assignment */
+    bool keeper_up;          /* its list was received on this connection */
+    bool halting;            /* the node is shutting down */
+    bool knows_takers;       /* has_taker is up to date */
+    bool leased;             /* the node's lease is valid */
+    int64_t lease_end_ms;    /* if not, when it ended; INT64_MIN: there was none */
+    uint64_t view_idx;       /* version of the applied network configuration */
     int64_t now_ms;
     int64_t hurry_ms; /* REC_HALT_MS after the halt began */
     uint32_t
@@ -201,7 +207,8 @@ struct rec {
 void rec_init(struct rec *r, const struct rec_input *in, rec_trace_cb trace, void *ctx);
 void rec_fini(struct rec *r);
 
-/* Handles one event, replacing the contents of OUT. That of a task, and a tick, visit only the tasks concerned.
+/* Handles one event, replacing the contents of OUT. That of a task, a tick, an assignment and a view visit only the
+ * tasks concerned.
  * After -ENOMEM nothing has changed: repeat the event, or exit. */
 must_use int rec_step(struct rec *r, const struct rec_event *ev, struct rec_actions *out);
 

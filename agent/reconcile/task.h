@@ -160,6 +160,7 @@ struct task_wait {
 /* When the reconciler advances a task. See wakeups.c and timers.c. */
 struct task_wakeup {
     struct list due;                       /* in rec.due */
+    struct list unsettled;                 /* in rec.unsettled */
     struct list waiters;                   /* the queue of the tasks that wait for this one */
     struct task_wait waits[SHARED_NS_MAX]; /* only namespace owners need more than one */
     size_t n_waits;

@@ -13,7 +13,10 @@
  *   rec.slot_waiters       a task leaves PREPARING or STARTING       REC_PREPARES, REC_STARTS
  *
  * A task leaves its queues before it is advanced, and joins them again if it still has to wait. So a needless wakeup is
- * harmless. */
+ * harmless.
+ *
+ * Only a wakeup or a new assignment ends the rest of a task. Both put it into rec.unsettled, so an update of the node searches
+ * only that list. */
 #include "agent/reconcile/internal.h"
 
 void rec__wait_in(struct task *t, struct list *queue) {
@@ -33,7 +36,12 @@ static void leave_queues(struct task *t) {
     while (t->wakeup.n_waits) list_del(&t->wakeup.waits[--t->wakeup.n_waits].link);
 }
 
+void rec__mark_unsettled(struct rec *r, struct task *t) {
+    if (list_empty(&t->wakeup.unsettled)) list_add_tail(&r->unsettled, &t->wakeup.unsettled);
+}
+
 void rec__wake_task(struct rec *r, struct task *t) {
+    rec__mark_unsettled(r, t);
     leave_queues(t);
     if (list_empty(&t->wakeup.due)) list_add_tail(&r->due, &t->wakeup.due);
 }
@@ -57,6 +65,7 @@ void rec__cancel_wakeups(struct rec *r, struct task *t) {
     rec__wake_queue(r, &t->wakeup.waiters);
     leave_queues(t);
     list_del(&t->wakeup.due);
+    list_del(&t->wakeup.unsettled);
     rec__stop_timer(r, t);
 }
 

@@ -184,6 +184,9 @@ struct astore_task *astore_task(const struct astore *s, const char *id) {
 const struct map *astore_tasks(const struct astore *s) {
     return &s->t.tasks;
 }
+const struct task_journal *astore_task_journal(const struct astore *s) {
+    return &s->t.task_journal;
+}
 const struct map *astore_networks(const struct astore *s) {
     return &s->t.networks;
 }

@@ -10,6 +10,7 @@
 #define ORLOP_AGENT_STORE_STORE_H
 
 #include "agent/store/entries.h"
+#include "agent/store/task_journal.h"
 #include "proto/base/err.h"
 #include "proto/base/map.h"
 #include "proto/base/str.h"
@@ -32,6 +33,7 @@ struct astore_task *astore_task(const struct astore *s, const char *id);
 /* Tables: const char *key -> struct astore_task * or struct astore_object *, in order of arrival.
  */
 const struct map *astore_tasks(const struct astore *s);
+const struct task_journal *astore_task_journal(const struct astore *s);
 const struct map *astore_networks(const struct astore *s);
 const struct map *astore_services(const struct astore *s);
 const struct map *astore_peers(const struct astore *s);         /* key: the node's name */

@@ -184,6 +184,7 @@ static const Orlop__TaskSpec *copy_spec(struct arena *a, const Orlop__TaskSpec *
 static int put_task(struct store_tables *t, const Orlop__TaskSpec *spec, uint64_t boot,
                     bool in_set) {
     struct astore_task *known = map_get(&t->tasks, spec->task);
+    task_journal_add(&t->task_journal, spec->task);
     if (known) {
         known->want = spec->want;
         take_orders(known, spec);
@@ -220,7 +221,9 @@ static int put_task(struct store_tables *t, const Orlop__TaskSpec *spec, uint64_
 
 static void leave_set(struct store_tables *t, const char *id) {
     struct astore_task *k = map_get(&t->tasks, id);
-    if (k) k->in_set = false;
+    if (!k) return;
+    k->in_set = false;
+    task_journal_add(&t->task_journal, id);
 }
 
 static const char *service_key(uint64_t id, char key[static KEY_MAX]) {
@@ -330,6 +333,7 @@ static int put_wanted(struct store_tables *t, const Orlop__StoreWanted *sw) {
         void *value;
         for (size_t i = 0; map_next(&t->tasks, &i, NULL, &value);)
             ((struct astore_task *) value)->in_set = false;
+        task_journal_add_all(&t->task_journal);
         clear_objects(&t->networks);
         t->info.services_dropped += map_len(&t->services);
         clear_objects(&t->services);

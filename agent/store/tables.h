@@ -6,6 +6,7 @@
 
 #include "agent/store/changes.h"
 #include "agent/store/entries.h"
+#include "agent/store/task_journal.h"
 #include "proto/base/buf.h"
 #include "proto/base/map.h"
 
@@ -14,6 +15,7 @@ struct store_tables {
     struct map tasks, networks, services, peers, facts;
     struct strv volumes_gone;
     struct store_changes changes;
+    struct task_journal task_journal;
 };
 
 void store_tables_fini(struct store_tables *t);

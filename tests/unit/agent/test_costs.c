@@ -416,6 +416,8 @@ static void test_answers_that_come_at_once_cost_one_look_at_all(void **state) {
     c->rec = w.rec; /* borrowed; a list's head cannot be copied */
     list_init(&c->rec.due);
     list_init(&c->rec.slot_waiters);
+    list_init(&c->rec.unsettled);
+    list_move_all(&c->rec.unsettled, &w.rec.unsettled);
     c->ops = &ops;
     c->ctx = c;
     list_init(&c->events);

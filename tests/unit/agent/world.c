@@ -29,8 +29,12 @@ static void trace(void *ctx, const struct task *t, const char *from, const char 
 }
 
 static void init_rec(struct world *w, uint64_t boot) {
-    struct rec_input in = {&w->tables.tasks, &w->tables.services, &w->tables.facts,
-                           &w->tables.volumes_gone, boot};
+    struct rec_input in = {&w->tables.tasks,
+                           &w->tables.services,
+                           &w->tables.facts,
+                           &w->tables.volumes_gone,
+                           boot,
+                           &w->tables.task_journal};
     rec_init(&w->rec, &in, trace, w);
 }
 
