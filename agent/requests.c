@@ -420,17 +420,44 @@ static bool is_of(const struct task *t, const char *whose) {
            t->st->last.boot || t->ran;
 }
 
+static bool may_start_again(const struct task *t) {
+    return t->state != TASK_GONE && t->state != TASK_DELETING;
+}
+
+static bool task_uses_image(const struct task *t, const char *digest) {
+    if (t->parts.prepared && strv_has(&t->parts.prepared->images, digest)) return true;
+    if (!t->st) return false;
+
+    const Orlop__Service *s = t->st->spec->spec;
+    for (size_t i = 0; i < s->n_mounts; i++)
+        if (str_eq(s->mounts[i]->image_digest, digest)) return true;
+    return str_eq(s->image_digest, digest);
+}
+
+static bool is_image_in_use(const struct agent *a, const char *digest) {
+    void *t;
+    for (size_t i = 0; map_next(&a->core.rec.tasks, &i, NULL, &t);)
+        if (may_start_again(t) && task_uses_image(t, digest)) return true;
+    return false;
+}
+
 /* Images of tasks that may (again) be started here. Without memory for one of them: the process
  * ends rather than have it removed. */
 static void images_in_use(void *ctx, const char *whose, struct strv *ret) {
     struct agent *a = ctx;
+    if (whose && str_starts(whose, "sha256:")) {
+        if (is_image_in_use(a, whose) && strv_add(ret, whose) < 0)
+            core_fatal("cannot list the images in use", -ENOMEM);
+        return;
+    }
+
     struct map seen = {0};
     const char *key;
     void *value;
     int r = 0;
     for (size_t i = 0; r == 0 && map_next(&a->core.rec.tasks, &i, &key, &value);) {
         const struct task *t = value;
-        if (t->state == TASK_GONE || t->state == TASK_DELETING || !is_of(t, whose)) continue;
+        if (!may_start_again(t) || !is_of(t, whose)) continue;
         const struct strv none = {0}, *v = t->parts.prepared ? &t->parts.prepared->images : &none;
         for (size_t k = 0; r == 0 && k < v->n; k++) r = add_image(ret, &seen, v->v[k]);
         if (r == 0 && t->st) r = add_pinned(ret, &seen, t->st->spec->spec);

@@ -142,6 +142,9 @@ static void answer_list(struct job *j) {
 }
 
 static void answer_one(struct job *j) {
+    const struct agent_images *a = j->call.owner;
+    if (a->in_use && !j->foreign) a->in_use(a->ctx, j->info.digest, &j->call.in_use);
+
     Orlop__ImageInfo m;
     agent_images__fill_info(&m, &j->info, strv_has(&j->call.in_use, j->info.digest));
     m.manifest = (ProtobufCBinaryData){j->manifest_len, (uint8_t *) j->manifest};
@@ -152,7 +155,7 @@ static void answer_one(struct job *j) {
 
 static void answer(struct images_call *call) {
     struct job *j = container_of(call, struct job, call);
-    if (j->method != ORLOP__METHOD__IMAGE_REMOVE && !j->foreign)
+    if (j->method == ORLOP__METHOD__IMAGE_LIST && !j->foreign)
         agent_images__collect_in_use(call, call->owner);
     if (j->method == ORLOP__METHOD__IMAGE_LIST)
         answer_list(j);

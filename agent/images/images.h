@@ -39,7 +39,8 @@ enum {
 struct agent_images;
 
 /* Adds the manifest digests that tasks use to RET. WHOSE selects the tasks: NULL for all, "<tenant>@", or
- * AGENT_IMAGES_STARTED for all except those awaiting the quota check (image_quota_charge). */
+ * AGENT_IMAGES_STARTED for all except those awaiting the quota check (image_quota_charge). If WHOSE is a digest, all
+ * tasks count, but RET may omit other digests. */
 typedef void agent_images_in_use(void *ctx, const char *whose, struct strv *ret);
 #define AGENT_IMAGES_STARTED "(started)"
 

@@ -4,7 +4,7 @@
 void in_use(void *ctx, const char *whose, struct strv *ret) {
     struct rig *r = ctx;
     r->use_asked++;
-    if (r->user && whose && !str_eq(whose, r->user)) return;
+    if (r->user && whose && !str_starts(whose, "sha256:") && !str_eq(whose, r->user)) return;
     if (*r->used) ensure(strv_add(ret, r->used) == 0);
 }
 
