@@ -102,8 +102,10 @@ static int add_members(struct multicast *m, const struct net_local *local, size_
         if (!unique || compare_members(&w->v[unique - 1], &w->v[i]) != 0) w->v[unique++] = w->v[i];
     w->n = unique;
     for (size_t first = 0, end = 0; first < w->n; first = end) {
-        while (end < w->n && w->v[end].network == w->v[first].network) end++;
-        assign_slots(w->v + first, end - first, &m->loaded);
+        bool lacks_slots = false;
+        for (; end < w->n && w->v[end].network == w->v[first].network; end++)
+            lacks_slots |= w->v[end].slot == NO_SLOT;
+        if (lacks_slots) assign_slots(w->v + first, end - first, &m->loaded);
     }
     return 0;
 }
@@ -144,9 +146,13 @@ static void write_member_difference(struct buf *out, enum set set, bool add,
                                     const struct multicast_members *b) {
     char ip[STR_IPV4_MAX];
     size_t written = 0;
-    for (size_t i = 0; i < a->n; i++) {
+    for (size_t i = 0, k = 0; i < a->n; i++) { /* both are sorted */
         const struct multicast_member *x = &a->v[i];
-        if (x->slot == NO_SLOT || find_member_slot(b, x) == x->slot) continue;
+        while (k < b->n && compare_members(&b->v[k], x) < 0) k++;
+        const bool is_in_b =
+            k < b->n && compare_members(&b->v[k], x) == 0 && b->v[k].slot == x->slot;
+        if (x->slot == NO_SLOT || is_in_b) continue;
+
         if (written++)
             buf_puts(out, ", ");
         else
