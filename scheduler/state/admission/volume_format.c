@@ -126,6 +126,26 @@ static bool is_selected(const Orlop__AppApplyRequest *r, const char *service) {
     return !r->n_only;
 }
 
+static bool has_microvm_task(const struct app *a) {
+    void *value;
+    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);)
+        list_each (it, &((const struct service *) value)->tasks)
+            if (microvm_wanted(list_entry(it, struct task, service_link)->def->def)) return true;
+    return false;
+}
+
+/* Without a micro-VM on either side, all volumes are directories, and their uses need not be collected. */
+static bool involves_microvms(const struct state *s, const Orlop__App *app) {
+    void *value;
+    for (size_t i = 0; i < app->n_services; i++)
+        if (microvm_wanted(app->services[i])) return true;
+    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
+        const struct app *a = value;
+        if (str_eq(a->spec->app->tenant, app->tenant) && has_microvm_task(a)) return true;
+    }
+    return false;
+}
+
 int volume_format_admit(const struct state *s, const Orlop__AppApplyRequest *r, struct err *why) {
     SCOPED_ARENA(arena, SPEC_BUDGET_BYTES);
     char key[TENANT_FULL_MAX];
@@ -136,7 +156,8 @@ int volume_format_admit(const struct state *s, const Orlop__AppApplyRequest *r, 
     int e = 0;
     for (size_t i = 0; !e && i < r->app->n_volumes; i++)
         e = map_set(&volumes, r->app->volumes[i]->key, r->app->volumes[i]);
-    for (size_t i = 0; !e && r->app->n_volumes && map_next(&s->apps, &i, NULL, &value);) {
+    const bool needs_uses = r->app->n_volumes && involves_microvms(s, r->app);
+    for (size_t i = 0; !e && needs_uses && map_next(&s->apps, &i, NULL, &value);) {
         const struct app *a = value;
         if (str_eq(a->spec->app->tenant, r->app->tenant)) e = record_app_uses(&all, a);
     }
