@@ -88,7 +88,7 @@ static void sync_cluster_clock(struct periodic *x) {
 }
 
 static void on_second(void *ctx) {
-    enum { MANY_TASKS = 4000 }; /* plans and views then allocate large arrays */
+    enum { MANY_TASKS = 1000 }; /* a request then allocates more than the trim threshold */
     struct periodic *x = ctx;
     mem_keep_large(map_len(&x->measure.sched->state.tasks) >= MANY_TASKS);
     sync_cluster_clock(x);
