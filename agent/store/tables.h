@@ -6,6 +6,7 @@
 
 #include "agent/store/changes.h"
 #include "agent/store/entries.h"
+#include "agent/store/task_journal.h"
 #include "proto/base/buf.h"
 #include "proto/base/map.h"
 
@@ -15,6 +16,7 @@ struct store_tables {
     struct map own_routes; /* ViewRouteName by host */
     struct strv volumes_gone;
     struct store_changes changes;
+    struct task_journal task_journal;
 };
 
 void store_tables_fini(struct store_tables *t);

@@ -98,6 +98,7 @@ enum {
     RULES_IMAGE_WAIT = 10,     /* SourceSettings.image_wait_seconds */
     RULES_VARIABLES = 10,      /* VariableChangeRequest */
     RULES_SOPS_SETTINGS = 10,  /* SourceSettings.sops_values and SourceKeyChangeRequest */
+    RULES_ZERO_OOM_SCORE = 10, /* Service.oom_score_adj_is_zero, not part of a service's hash */
 
     RULES_NEWEST = 10,
 };
