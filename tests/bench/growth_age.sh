@@ -1,8 +1,8 @@
 # Part of tests/bench/growth: whether one node gets slower or larger with the number of deployments.
 #
-# Five apps are deployed in turns. Each deployment pulls an image with a new tag, and each twentieth builds one instead. At both
-# ages, the CPU time of the client, the daemons and their child programs is measured for 24 more deployments and 24 builds, which
-# includes garbage collection. Memory is the anonymous memory of the agent, the scheduler and the keeper.
+# Five apps are deployed concurrently. Each deployment pulls an image with a new tag, and each twentieth builds one instead. At both
+# ages, the CPU time of the client, the daemons and their child programs is measured for 24 more deployments and 24 builds, one
+# at a time, which includes garbage collection. Memory is the anonymous memory of the agent, the scheduler and the keeper.
 # Needs root, Buildah and docker-registry.
 # shellcheck shell=bash
 # shellcheck disable=SC2154 # variables of lib.sh
@@ -11,7 +11,7 @@ export ORLOP_BUILD=$build
 . "$bench_dir/../lib/node.sh"
 # shellcheck source=tests/lib/registry.sh
 . "$test_root/tests/lib/registry.sh"
-apps=5 samples=24
+apps=5 samples=24 build_every=20
 cd "$test_dir" || exit 1
 
 cgroup_root=$(findmnt -nt cgroup2 -o TARGET | head -n 1)
@@ -54,6 +54,25 @@ deploy_built() {
     deploy "image: 'site:$version', build: site" --build
 }
 
+deploy_next() { if ((version % build_every)); then deploy_pulled; else deploy_built; fi; }
+
+# From one build to the next. Each app gets a process, and a directory for its files.
+deploy_concurrently() {
+    local app next pid pids=() first=$version
+    for ((app = 0; app < apps; app++)); do
+        (
+            ((app == 0)) || { mkdir -p "app$app" && cp base-*.json "app$app" && cd "app$app"; } || exit 1
+            for ((next = first + app; next < first + build_every; next += apps)); do
+                version=$next
+                deploy_next
+            done
+        ) &
+        pids+=($!)
+    done
+    for pid in "${pids[@]}"; do wait "$pid" || exit 1; done
+    version=$((first + build_every))
+}
+
 # mean_cpu_ms FUNCTION: sets cpu_ms.
 mean_cpu_ms() {
     local i before
@@ -67,7 +86,7 @@ anonymous_kib() { awk '$1 == "RssAnon:" {print $2}' "/proc/$(holder "$1")/status
 measure_at() {
     local daemon
     while ((version < $1)); do
-        if ((version % 20)); then deploy_pulled; else deploy_built; fi
+        if ((version % build_every == 0 && version + build_every <= $1)); then deploy_concurrently; else deploy_next; fi
     done
     mean_cpu_ms deploy_pulled
     up_ms=$cpu_ms
