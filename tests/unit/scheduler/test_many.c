@@ -279,8 +279,9 @@ struct hearer {
 
 static void hear(struct hearer *h, const struct state *s, const struct node *n,
                  struct view_shared *shared) {
+    const bool needs_all = !h->idx || h->idx < s->tombs_since;
     const struct view_request r = {
-        .s = s, .node = n, .full = !h->idx, .from = h->idx, .sent = &h->sent, .shared = shared};
+        .s = s, .node = n, .full = needs_all, .from = h->idx, .sent = &h->sent, .shared = shared};
     struct list parts;
     bool any;
     list_init(&parts);
