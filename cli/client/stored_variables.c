@@ -7,6 +7,7 @@
 
 #include "open.h"
 #include "proto/base/fd.h"
+#include "proto/base/mem.h"
 #include "proto/platform/os.h"
 #include "proto/platform/program.h"
 #include "proto/validate/variables.h"
@@ -75,17 +76,24 @@ int stored_variables_load_quietly(struct cli *cli, const struct compose_options 
     return f.failure ? -ENOTCONN : r;
 }
 
-bool stored_variables_list_services(struct cli *cli, bool all, struct strv *ret) {
+int stored_variables_load_if_valid(struct cli *cli, struct client **client,
+                                   struct compose_project **ret) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    auto_client struct client *c = NULL;
-    struct fetch f = {.cli = cli, .client = &c, .arena = &a, .quiet = true};
+    struct fetch f = {.cli = cli, .client = client, .arena = &a};
     const struct compose_options o = options_with(&f, NULL);
+    if (project_load_quietly(cli, &o, ret) < 0 || f.failure) compose_project_free(steal_ptr(ret));
+    return f.failure;
+}
+
+int stored_variables_list_services(struct cli *cli, bool all, struct strv *ret, bool *ret_loaded) {
+    auto_client struct client *c = NULL;
     struct compose_project *p = NULL;
-    const bool loaded = project_load_quietly(cli, &o, &p) == 0;
-    if (loaded) ensure(compose_services(p, ret) == 0);
-    if (loaded && all) ensure(compose_inactive(p, ret) == 0);
+    const int r = stored_variables_load_if_valid(cli, &c, &p);
+    if (p) ensure(compose_services(p, ret) == 0);
+    if (p && all) ensure(compose_inactive(p, ret) == 0);
+    *ret_loaded = p != NULL;
     compose_project_free(p);
-    return loaded;
+    return r;
 }
 
 /* --- before a fork --------------------------------------------------------------------------- */

@@ -239,9 +239,12 @@ static int leave_orphans(struct cli *cli, const struct down *d, const char *time
     auto_free char *app = NULL;
     Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
     const Orlop__AppStatusAnswer *now = NULL;
-    if (!mode_of(cli)->by_file || !stored_variables_list_services(cli, true, &file)) return 0;
+    bool has_file = false;
+    int r = mode_of(cli)->by_file ? stored_variables_list_services(cli, true, &file, &has_file) : 0;
+    if (!has_file) return r;
+
     arena_init(&a, CLIENT_ARENA_MAX);
-    int r = project_app(cli, false, &app);
+    r = project_app(cli, false, &app);
     if (!r) r = client_open(cli, &c);
     q.app = app;
     if (!r) r = client_call(c, ORLOP__METHOD__APP_STATUS, &q, &a, &now);

@@ -40,8 +40,10 @@ static const struct usage rollback_usage = {
 int app_is_current_service(struct cli *cli, struct client *c, const char *service, struct arena *a,
                            bool *ret) {
     struct compose_project *p = NULL;
-    bool there = cli->project.name || stored_variables_load_quietly(cli, NULL, &c, &p) == 0;
-    const char *name = cli->project.name ? cli->project.name : there ? compose_name(p) : NULL;
+    const int failure = cli->project.name ? 0 : stored_variables_load_if_valid(cli, &c, &p);
+    if (failure) return failure;
+
+    const char *name = p ? compose_name(p) : cli->project.name;
     char *own = name ? need(arena_strdup(a, name)) : NULL;
     compose_project_free(p);
     const Orlop__App *here = NULL;

@@ -47,17 +47,18 @@ static int build_selected_services(struct cli *cli, struct client *c, struct com
     return r;
 }
 
-static enum build_dir_choice choose_build_mode(struct cli *cli, const struct build_dir_options *f,
-                                               const struct args *args) {
-    auto_strv struct strv services = {0};
-    if (cli->called == CALLED_COMPOSE) return BUILD_DIR_NO;
-    enum build_dir_choice choice = build_dir_classify_operands(f, args->operands, args->n, NULL);
-    if (choice == BUILD_DIR_ASK) {
-        (void) stored_variables_list_services(cli, true,
-                                              &services); /* without a file there are none */
-        choice = build_dir_classify_operands(f, args->operands, args->n, &services);
-    }
-    return choice;
+static int choose_build_mode(struct cli *cli, const struct build_dir_options *f,
+                             const struct args *args, enum build_dir_choice *ret) {
+    auto_strv struct strv services = {0}; /* without a file there are none */
+    bool has_file;
+    *ret = cli->called == CALLED_COMPOSE
+               ? BUILD_DIR_NO
+               : build_dir_classify_operands(f, args->operands, args->n, NULL);
+    if (*ret != BUILD_DIR_ASK) return 0;
+
+    const int r = stored_variables_list_services(cli, true, &services, &has_file);
+    *ret = build_dir_classify_operands(f, args->operands, args->n, &services);
+    return r;
 }
 
 static int build_directory(struct cli *cli, const struct build_dir_options *f,
@@ -126,13 +127,15 @@ int cmd_build(struct cli *cli, int argc, char **argv) {
         {0}};
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
-    enum build_dir_choice choice = choose_build_mode(cli, &f, &args);
-    if (choice == BUILD_DIR_BOTH)
+    enum build_dir_choice choice;
+    r = choose_build_mode(cli, &f, &args, &choice);
+    if (!r && choice == BUILD_DIR_BOTH)
         fprintf(stderr,
                 "orlop: %s is a service of the Compose file; use './%s' for the directory\n",
                 args.operands[0], args.operands[0]);
-    r = choice == BUILD_DIR_YES ? build_directory(cli, &f, &args, &o)
-                                : build_services(cli, &args, deps, &o);
+    if (!r)
+        r = choice == BUILD_DIR_YES ? build_directory(cli, &f, &args, &o)
+                                    : build_services(cli, &args, deps, &o);
     build_dir_options_fini(&f);
     return r;
 }

@@ -672,7 +672,7 @@ int lifecycle_run(struct cli *cli, const struct usage *u, const struct life *l,
     int r = lifecycle_parse_timeout(u, l->timeout, &x.timeout_ms);
     if (!r) r = project_app(cli, names->n > 0, &x.app);
     if (!r && !names->n && !l->whole && mode_of(cli)->by_file)
-        x.by_file = stored_variables_list_services(cli, false, &x.file);
+        r = stored_variables_list_services(cli, false, &x.file, &x.by_file);
     if (!r) r = client_open(cli, &x.client);
     arena_init(&x.arena, CLIENT_ARENA_MAX);
     if (!r) r = select_confirm_and_apply(&x);
