@@ -32,13 +32,14 @@ orlop() { "$ORLOP_BUILD/cli/orlop" "$@"; }
 node_start() { orlop dev --detach || { node_logs; fail "orlop dev --detach"; }; }
 node_stop() { orlop dev --stop || fail "orlop dev --stop"; }
 # holder ROLE: the pid that holds RUN/ROLE.lock; nothing when nobody does. Other file systems have the same
-# inode numbers; but on some, as overlayfs, the kernel names another device there than stat.
+# inode numbers; but on some, as overlayfs, the kernel names another device there than stat. A read of /proc/locks
+# can skip lines while locks come and go, so it is repeated.
 holder() {
     local s id
     s=$(stat -c '%Hd %Ld %i' "$ORLOP_RUN_DIR/$1.lock") || return 1
     # shellcheck disable=SC2086
     printf -v id ' %02x:%02x:%d ' $s
-    awk -v id="$id" -v i=":${s##* } " '$2 == "OFDLCK" {next} index($0, id) {pid = $5; exit} !pid && index($0, i) {pid = $5} END {if (pid) print pid}' /proc/locks
+    awk -v id="$id" -v i=":${s##* } " '$2 == "OFDLCK" {next} index($0, id) {pid = $5; exit} !pid && index($0, i) {pid = $5} END {if (pid) print pid}' /proc/locks{,,}
 }
 # The directory of cgroups of this node: proto/base/paths.c makes its name of RUN's.
 node_cgroup() {
