@@ -31,12 +31,14 @@ void snapstore_capture_free(struct snapstore_capture *c) {
         scan_clear_source(&c->sources[i]);
         *c->shelf.options.memory_bytes -= c->sources[i].memory_bytes;
         fd_close(&c->sources[i].folder);
+        fd_close(&c->sources[i].cached_tree);
         mem_free(c->sources[i].only);
     }
     if (c->reflinks >= 0 && fd_remove_tree(c->shelf.work, c->reflinks_name) < 0) {
         /* the next sweep removes it */
     }
     fd_close(&c->reflinks);
+    fd_close(&c->listed);
     chunks_free(c->chunks);
     snapdir_close(&c->shelf);
     mem_free(c->sources);
@@ -68,6 +70,7 @@ static int add_source(struct snapstore_capture *c, const struct snapstore_source
                       struct err *err) {
     struct source *s = &c->sources[c->n_sources++];
     struct statfs fs;
+    s->cached_tree = -1;
     s->folder = openat(from->folder, ".", O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (s->folder < 0 || fstatfs(s->folder, &fs) < 0)
         return err_set(err, -errno, "cannot open a directory");
@@ -146,7 +149,7 @@ int snapstore_begin(const struct snapstore *s, const struct snapstore_source *so
                     struct snapstore_capture **ret, struct err *err) {
     struct snapstore_capture *c = mem_alloc(sizeof *c);
     if (!c) return err_set(err, -ENOMEM, "cannot begin a snapshot");
-    *c = (struct snapstore_capture){.shelf = SNAPDIR_CLOSED, .reflinks = -1};
+    *c = (struct snapstore_capture){.shelf = SNAPDIR_CLOSED, .reflinks = -1, .listed = -1};
     c->sources = mem_array(n + 1, sizeof *c->sources);
     int r = c->sources ? snapdir_open(&c->shelf, s, SNAPDIR_WRITE, err)
                        : err_set(err, -ENOMEM, "cannot begin a snapshot");
@@ -155,6 +158,8 @@ int snapstore_begin(const struct snapstore *s, const struct snapstore_source *so
     if (r == 0) r = s->bases ? begin_patches(c, err) : chunks_open(&c->shelf, &c->chunks, err);
     if (r == 0) r = thread_pool_new(&c->shelf, (struct thread_pool_options){0}, &c->pool, err);
     if (r == 0) r = s->references ? choose_copy_or_reference(c, err) : estimate_space(c, err);
+    if (r == 0 && (s->references || s->bases) && (c->listed = snapdir_open_scratch(&c->shelf)) < 0)
+        r = err_set(err, c->listed, "cannot write to the snapshot store");
     if (r == 0) c->reflinks = snapdir_make_work_dir(&c->shelf, c->reflinks_name, err);
     if (r == 0 && c->reflinks < 0) r = c->reflinks;
     if (r < 0)
@@ -233,23 +238,19 @@ int snapstore_final_pass_if_idle(struct snapstore_capture *c, struct err *err) {
 
 /* ---- seal ---- */
 
-static bool is_first_hard_link(const struct source *s, uint32_t entry) {
-    return s->found[entry].inode->entry == entry;
-}
-
 static int read_reflinks(struct snapstore_capture *c, struct err *err) {
     int r = 0;
     for (const struct source *s = c->sources; s < c->sources + c->n_sources; s++)
         for (uint32_t k = 0; r == 0 && k < s->n_found; k++)
-            if (is_first_hard_link(s, k) && s->found[k].inode->reflink.unread)
+            if (source_is_first_hard_link(s, k) && s->found[k].inode->reflink.unread)
                 r = content_read_reflink(c, s->found[k].inode, err);
     return r < 0 ? r : thread_pool_wait(c->crew, err);
 }
 
 static void mark_span_chunks_used(struct chunks *chunks, const struct span *span,
                                   struct snapstore_tree *t) {
-    for (uint32_t k = 0; k < span->n; k++) {
-        if (span->ids || span->chunk[k] == CHUNK_NONE) continue;
+    for (uint32_t k = 0; span->listed_fd < 0 && k < span->n; k++) {
+        if (span->chunk[k] == CHUNK_NONE) continue;
         struct chunk *chunk = &chunks->all[span->chunk[k]];
         if (!chunk->used && span->chunk[k] >= chunks->first_new) t->new_bytes += chunk->is.len;
         chunk->used = true;
@@ -260,7 +261,7 @@ static void mark_source_chunks_used(struct chunks *chunks, const struct source *
                                     struct snapstore_tree *t) {
     *t = (struct snapstore_tree){.files = s->n_found};
     for (uint32_t k = 0; k < s->n_found; k++)
-        for (const struct span *p = s->found[k].inode->spans; p && is_first_hard_link(s, k);
+        for (const struct span *p = s->found[k].inode->spans; p && source_is_first_hard_link(s, k);
              p = p->next)
             mark_span_chunks_used(chunks, p, t);
 }
@@ -284,56 +285,28 @@ static int hash_new_chunks(struct snapstore_capture *c, struct err *err) {
     return r < 0 ? r : thread_pool_wait(c->crew, err);
 }
 
-static void append_listing_entry(const struct chunks *chunks, const struct found *f,
-                                 struct buf *b) {
-    struct listing_head head = f->inode->head;
-    size_t extra = (size_t) head.xattrs_len + head.data_len;
-    for (const struct span *s = f->inode->spans; s; s = s->next)
-        for (uint32_t k = 0; k < s->n; k++)
-            if (s->chunk[k] != CHUNK_NONE) head.data_len += sizeof(struct listing_chunk);
-    listing_append_entry(b, f->depth, f->name, &head);
-    if (extra) buf_add(b, f->inode->extra, extra);
-    for (const struct span *s = f->inode->spans; s; s = s->next)
-        for (uint32_t k = 0; k < s->n; k++) {
-            if (s->chunk[k] == CHUNK_NONE) continue;
-            const struct listing_chunk p = {s->place + k,
-                                            s->ids ? s->ids[k] : chunks->all[s->chunk[k]].is.id};
-            buf_add(b, &p, sizeof p);
-        }
-}
+static int build_listing(struct snapstore_capture *c, const struct source *s,
+                         struct snapdir_draft *listing, struct snapstore_tree *ret,
+                         struct err *err) {
+    auto_tree_file struct tree_file parsed = TREE_FILE_CLOSED;
+    int r = snapdir_draft_begin(&c->shelf, listing);
+    if (r == 0) r = capture_write_listing(c->chunks, s, listing->fd);
+    if (r == 0) r = snapstore__digest_file(listing->fd, &ret->id);
+    if (r < 0) return err_set(err, r, "cannot list the files in the snapshot");
 
-static int build_source_listing(const struct chunks *chunks, const struct source *s,
-                                struct listing *ret, struct err *err) {
-    struct buf b;
-    buf_init(&b, LISTING_MAX);
-    buf_puts(&b, LISTING_MAGIC);
-    for (uint32_t k = 0; k < s->n_found; k++) {
-        const struct found *f = &s->found[k];
-        if (is_first_hard_link(s, k))
-            append_listing_entry(chunks, f, &b);
-        else
-            listing_append_entry(&b, f->depth, f->name,
-                                 &(struct listing_head){.size = f->inode->entry});
-    }
-    size_t len = b.len;
     /* Parse the listing now, so that no snapshot is stored that a restore would reject. */
-    int r = buf_error(&b) < 0 ? err_set(err, buf_error(&b), "cannot list the files in the snapshot")
-                              : listing_parse(buf_take(&b), len, ret, err);
-    buf_fini(&b);
+    r = tree_file_load(&parsed, listing->fd, err);
+    ret->bytes = parsed.bytes;
+    ret->listing_bytes = parsed.len;
     return r;
 }
 
 static int write_tree(struct snapstore_capture *c, const struct source *s,
                       struct snapstore_tree *ret, struct err *err) {
-    auto_listing struct listing l = {0};
-    int r = build_source_listing(c->chunks, s, &l, err);
-    if (r < 0) return r;
-    ret->bytes = l.bytes;
-    ret->listing_bytes = l.len;
-    r = snapstore__digest(l.data, l.len, &ret->id);
-    if (r < 0) return err_set(err, r, "cannot list the files in the snapshot");
-    if (s->patch) r = patch_capture_publish(s->patch, &ret->id, err);
-    if (r == 0) r = snapdir_put_tree(&c->shelf, &ret->id, l.data, l.len, err);
+    auto_draft struct snapdir_draft listing = SNAPDIR_NO_DRAFT;
+    int r = build_listing(c, s, &listing, ret, err);
+    if (r == 0 && s->patch) r = patch_capture_publish(s->patch, &ret->id, err);
+    if (r == 0) r = snapdir_put_tree_draft(&c->shelf, &ret->id, &listing, err);
     /* Other file systems are always copied. They may be remote, and must not block a sweep. */
     if (r == 0 && c->shelf.options.references && s->honest_times &&
         (r = references_set_source(&c->shelf, &ret->id, s->folder)) < 0)

@@ -10,21 +10,21 @@
 #include "runtime/snapshot/patch_capture.h"
 #include "runtime/snapshot/reflink.h"
 #include "runtime/snapshot/thread_pool.h"
+#include "runtime/snapshot/tree_file.h"
 
-enum { CAPTURE_QUIET_MS = 1000, INODE_KEY_MAX = 40, STAT_CACHE_NAME_MAX = 64 };
+enum { CAPTURE_QUIET_MS = 1000, SPAN_CHUNKS = 64, INODE_KEY_MAX = 40, STAT_CACHE_NAME_MAX = 64 };
 
 enum capture_step { CAPTURE_BEGIN = 1, CAPTURE_WARM, CAPTURE_SETTLE, CAPTURE_SEAL, CAPTURE_OVER };
 
-#define CHUNK_REFERENCED (CHUNK_NONE - 1)
-
-/* Consecutive chunks of a file. */
+/* Consecutive chunks of a file. Either they are stored, or only their IDs are *listed*, for a patch or for references. */
 struct span {
     struct span *next;
     const struct inode *inode; /* set while it is read */
     uint64_t place;            /* file offset, in chunks */
-    struct snapstore_id *ids;  /* of the chunks that are CHUNK_REFERENCED; NULL: all are copied */
+    struct chunk_table listed; /* without the chunks of zeros */
+    int listed_fd;             /* borrowed: the file that has LISTED; -1 if the chunks are stored */
     uint32_t n;
-    uint32_t chunk[]; /* CHUNK_NONE: zeros */
+    uint32_t chunk[]; /* only if they are stored. CHUNK_NONE: zeros */
 };
 
 struct stamp {
@@ -52,6 +52,7 @@ struct found { /* a directory entry seen by the scan */
 
 struct source {
     int folder;
+    int cached_tree; /* the listing of the stat cache, to which spans may refer; or -1 */
     struct patch_capture *patch; /* NULL: its chunks are stored */
     char *only;                  /* see snapstore_source.only */
     bool honest_times;           /* an mmap write to a clean page updates the timestamps */
@@ -82,9 +83,15 @@ struct snapstore_capture {
     _Atomic uint64_t memory_bytes; /* total of all sources, unless the options supply a counter */
     char reflinks_name[SNAPDIR_NAME_MAX]; /* a directory in work/ */
     int reflinks;
+    int listed; /* a temporary file for the spans whose chunks are listed; or -1 */
+    _Atomic uint64_t listed_bytes;
     uint64_t n_reflinks;
     bool flushed; /* this pass has reflinked a file */
 };
+
+static inline bool source_is_first_hard_link(const struct source *s, uint32_t entry) {
+    return s->found[entry].inode->entry == entry;
+}
 
 /* scan.c: runs one pass. Thread pool jobs may still be running afterwards. */
 must_use int scan_source(struct snapstore_capture *c, struct source *s, struct err *err);
@@ -100,8 +107,11 @@ must_use int content_capture_file(struct snapstore_capture *c, struct source *s,
                                   int fd, struct err *err);
 must_use int content_read_reflink(struct snapstore_capture *c, struct inode *i, struct err *err);
 must_use struct span *content_new_span(struct span ***tail, uint64_t place, uint32_t n,
-                                       bool referenced);
+                                       int listed_fd);
 void content_free_spans(struct inode *i); /* frees its spans */
+
+/* capture_listing.c: writes the listing of S's last pass to FD. */
+must_use int capture_write_listing(const struct chunks *chunks, const struct source *s, int fd);
 
 /* stat_cache.c: stat cache from a directory's previous capture. It can safely be lost at any time. */
 must_use int stat_cache_name(const struct snapdir *shelf, int folder, const char *only,

@@ -17,18 +17,14 @@
 #include "proto/base/mem.h"
 #include "runtime/snapshot/capture.h"
 
-enum {
-    SPAN_CHUNKS = 64,
-    REFLINK_MIN_BYTES = 1 << 20, /* smaller files are faster to read than to write back */
-};
+enum { REFLINK_MIN_BYTES = 1 << 20 }; /* smaller files are faster to read than to write back */
 
-struct span *content_new_span(struct span ***tail, uint64_t place, uint32_t n, bool referenced) {
-    struct span *s =
-        mem_alloc(sizeof *s + n * (sizeof *s->chunk + (referenced ? sizeof *s->ids : 0)));
+struct span *content_new_span(struct span ***tail, uint64_t place, uint32_t n, int listed_fd) {
+    const size_t numbers_bytes = listed_fd < 0 ? n * sizeof(uint32_t) : 0;
+    struct span *s = mem_alloc(sizeof *s + numbers_bytes);
     if (!s) return NULL;
-    *s = (struct span){.place = place, .n = n};
-    if (referenced) s->ids = (struct snapstore_id *) (s->chunk + n);
-    memset(s->chunk, 0xff, n * sizeof *s->chunk);
+    *s = (struct span){.place = place, .listed_fd = listed_fd, .n = n};
+    memset(s->chunk, 0xff, numbers_bytes);
     **tail = s;
     *tail = &s->next;
     return s;
@@ -61,21 +57,29 @@ static int open_block_hashes(const struct inode *i) {
                                      i->head.size);
 }
 
-/* H->data is chunk K of S. */
-static int record_chunk(struct snapstore_capture *c, struct span *s, uint32_t k, int hashes,
-                        struct chunk_io *h, uint32_t len, struct err *err) {
-    if (!s->ids) return chunks_add(c->chunks, h, len, c->step == CAPTURE_SETTLE, &s->chunk[k], err);
-
-    s->chunk[k] = CHUNK_REFERENCED;
-    if (s->inode->patch)
-        return patch_capture_add(s->inode->patch, h, len, hashes, s->place + k, &s->ids[k], err);
-    const int r = snapstore__digest(h->data, len, &s->ids[k]);
+/* H->data is the chunk at PLACE in the file I. */
+static int list_chunk(const struct inode *i, uint64_t place, int hashes, struct chunk_io *h,
+                      uint32_t len, struct listing_chunk *ret, struct err *err) {
+    ret->place = place;
+    if (i->patch) return patch_capture_add(i->patch, h, len, hashes, place, &ret->id, err);
+    const int r = snapstore__digest(h->data, len, &ret->id);
     return r < 0 ? err_set(err, r, "cannot hash a file") : 0;
+}
+
+static int save_listed_chunks(struct snapstore_capture *c, struct span *s,
+                              const struct listing_chunk *listed, uint32_t n, struct err *err) {
+    const size_t len = n * sizeof *listed;
+    s->listed = (struct chunk_table){atomic_fetch_add(&c->listed_bytes, len), n};
+    const int r = fd_pwrite_all(s->listed_fd, listed, len, s->listed.at);
+    return r < 0 ? err_set(err, r, "cannot write to the snapshot store") : 0;
 }
 
 /* JOB->from is the span's length in bytes. JOB->to is nonzero if it must be written back first. */
 static int read_and_store_span(const struct crew_job *job, struct chunk_io *h, struct err *err) {
+    struct snapstore_capture *c = job->ctx;
     struct span *s = job->what;
+    struct listing_chunk listed[SPAN_CHUNKS];
+    uint32_t n_listed = 0;
     auto_fd int hashes = open_block_hashes(s->inode);
     int r = job->to ? flush_dirty_pages(job->fd, s->place * CHUNK_BYTES, job->from, err) : 0;
     for (uint32_t k = 0; r == 0 && k < s->n; k++) {
@@ -83,9 +87,14 @@ static int read_and_store_span(const struct crew_job *job, struct chunk_io *h, s
         ssize_t n = snapdir_pread(job->fd, h->data, len, (s->place + k) * CHUNK_BYTES);
         if (n < 0) return err_set(err, (int) n, "cannot read a file");
         memset(h->data + n, 0, len - (size_t) n); /* the file has shrunk; the next pass notices */
-        if (!is_zeros(h->data, len)) r = record_chunk(job->ctx, s, k, hashes, h, len, err);
+        if (is_zeros(h->data, len)) continue;
+
+        if (s->listed_fd < 0)
+            r = chunks_add(c->chunks, h, len, c->step == CAPTURE_SETTLE, &s->chunk[k], err);
+        else
+            r = list_chunk(s->inode, s->place + k, hashes, h, len, &listed[n_listed++], err);
     }
-    return r;
+    return r < 0 || !n_listed ? r : save_listed_chunks(c, s, listed, n_listed, err);
 }
 
 /* Finds the next range of chunks with data, [*PLACE, *RET_END). Returns 0 if there is none. */
@@ -104,13 +113,14 @@ static int find_next_data_range(int fd, uint64_t size, uint64_t *place, uint64_t
 /* Queues the reads in the thread pool. A pool thread passes its H, and reads directly. */
 static int capture_file_chunks(struct snapstore_capture *c, struct inode *i, int fd,
                                bool referenced, struct chunk_io *h, struct err *err) {
+    const int listed_fd = referenced || i->patch ? c->listed : -1;
     struct span **tail = &i->spans;
     struct crew_job job = {.run = read_and_store_span, .ctx = c, .fd = fd, .to = i->stamp.trusted};
     for (uint64_t place = 0, end = 0, n;; place += n) {
         int r = place < end ? 1 : find_next_data_range(fd, i->head.size, &place, &end);
         if (r <= 0) return r < 0 ? err_set(err, r, "cannot find the holes of a sparse file") : 0;
         n = end - place < SPAN_CHUNKS ? end - place : SPAN_CHUNKS;
-        struct span *span = content_new_span(&tail, place, (uint32_t) n, referenced || i->patch);
+        struct span *span = content_new_span(&tail, place, (uint32_t) n, listed_fd);
         if (!span) return err_set(err, -ENOMEM, "cannot read a file");
         span->inode = i;
         job.what = span;

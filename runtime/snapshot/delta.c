@@ -10,7 +10,7 @@
 enum {
     BLOCK_BYTES = CHUNK_BYTES / DELTA_BLOCKS,
     COMPRESSION_LEVEL = 1,
-    LISTING_WINDOW_LOG = 30, /* covers two of the longest listings; zstd lowers it for others */
+    LISTING_WINDOW_LOG = 30, /* covers both versions; zstd lowers it to their size */
 };
 
 struct delta_codec {

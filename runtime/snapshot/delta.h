@@ -2,7 +2,7 @@
 /* Encodes data as a compressed difference from an older version that the decoder has. No I/O; a codec is used by
  * one thread. The decoder accepts untrusted input, but does not verify its result: the caller checks the ID.
  *
- * The difference of a listing is one zstd frame, with the old version as its prefix. That of a chunk is a bit mask of the
+ * The difference of a part of a listing is one zstd frame, with the old version as its prefix. That of a chunk is a bit mask of the
  * blocks that have changed (8 bytes), and a frame with those blocks. Its encoder needs only hashes of the old blocks. */
 #ifndef ORLOP_RUNTIME_SNAPSHOT_DELTA_H
 #define ORLOP_RUNTIME_SNAPSHOT_DELTA_H

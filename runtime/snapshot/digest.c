@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <errno.h>
 #include <openssl/evp.h>
+#include <unistd.h>
 
 static const char digits[] = "0123456789abcdef";
 
@@ -29,6 +30,25 @@ int snapstore_id_parse(const char *hex, struct snapstore_id *ret) {
 
 int snapstore__digest(const void *p, size_t n, struct snapstore_id *ret) {
     return EVP_Digest(p, n, ret->v, NULL, EVP_sha256(), NULL) == 1 ? 0 : -ENOMEM;
+}
+
+static int digest_until_end(EVP_MD_CTX *ctx, int fd) {
+    char data[8 << 10];
+    for (off_t at = 0;;) {
+        const ssize_t n = TEMP_FAILURE_RETRY(pread(fd, data, sizeof data, at));
+        if (n <= 0) return n < 0 ? -errno : 0;
+        if (EVP_DigestUpdate(ctx, data, (size_t) n) != 1) return -ENOMEM;
+        at += n;
+    }
+}
+
+int snapstore__digest_file(int fd, struct snapstore_id *ret) {
+    EVP_MD_CTX *ctx = EVP_MD_CTX_new();
+    int r = ctx && EVP_DigestInit_ex(ctx, EVP_sha256(), NULL) == 1 ? 0 : -ENOMEM;
+    if (r == 0) r = digest_until_end(ctx, fd);
+    if (r == 0 && EVP_DigestFinal_ex(ctx, ret->v, NULL) != 1) r = -ENOMEM;
+    EVP_MD_CTX_free(ctx);
+    return r;
 }
 
 int snapstore__verify_checksum(const char *data, size_t len) {

@@ -21,6 +21,7 @@ struct fingerprint_ctx {
 };
 
 must_use int snapstore__digest(const void *p, size_t n, struct snapstore_id *ret);
+must_use int snapstore__digest_file(int fd, struct snapstore_id *ret); /* keeps the offset */
 /* Metadata files end with a checksum of their contents. */
 must_use int snapstore__append_checksum(struct buf *b);
 must_use int snapstore__verify_checksum(const char *data, size_t len); /* -EBADMSG */

@@ -79,9 +79,8 @@ static bool validate_and_count_chunks(struct listing *l, const struct listing_he
     size_t n;
     const struct listing_chunk *p = listing_file_chunks(h, &n);
     if (h->size > INT64_MAX || h->data_len != n * sizeof *p) return false;
-    uint64_t places = (h->size + CHUNK_BYTES - 1) / CHUNK_BYTES;
     for (size_t i = 0; i < n; i++) {
-        if (p[i].place >= places || (i && p[i].place <= p[i - 1].place)) return false;
+        if (!listing_place_is_valid(h->size, i ? p[i - 1].place + 1 : 0, p[i].place)) return false;
         l->bytes += listing_chunk_len(h->size, p[i].place);
     }
     l->pieces += n;

@@ -88,6 +88,11 @@ static inline uint32_t listing_chunk_len(uint64_t size, uint64_t place) {
     return left < CHUNK_BYTES ? (uint32_t) left : CHUNK_BYTES;
 }
 
+/* Can a file of SIZE bytes have a chunk at PLACE, if all its earlier chunks are before FIRST_FREE? */
+static inline bool listing_place_is_valid(uint64_t size, uint64_t first_free, uint64_t place) {
+    return place >= first_free && place < (size + CHUNK_BYTES - 1) / CHUNK_BYTES;
+}
+
 struct listing_xattr {
     const char *name, *value;
     uint32_t len;

@@ -114,19 +114,28 @@ static int send_chunks(struct packer *p, const struct snapstore_id *id, const st
     return 0;
 }
 
-static int send_differences(const struct packer *p, size_t i, const struct listing *l) {
+static int send_listing_len(const struct packer *p, uint64_t len) {
+    return p->pipe->write(p->pipe->ctx, &len, sizeof len, p->err);
+}
+
+static int send_differences(const struct packer *p, size_t i) {
     const struct pack_delta d = delta_of_tree(p, i);
-    const int r = pack_delta_send_listing(&d, l);
-    return r < 0 ? r : pack_delta_send_patch(&d, l);
+    struct base_tree tree;
+    base_tree_init(&tree, &p->dir);
+    int r = tree_file_open(&tree.file, &p->dir, d.tree, p->err);
+    if (r == 0) r = send_listing_len(p, tree.file.len);
+    if (r == 0) r = pack_delta_send_listing(&d, &tree.file);
+    if (r == 0) r = pack_delta_send_patch(&d, &tree);
+    base_tree_fini(&tree);
+    return r;
 }
 
 static int send_tree(struct packer *p, size_t i) {
     const struct snapstore_id *id = &p->pack->trees[i];
     auto_listing struct listing l = {0};
     int r = snapdir_read_tree(&p->dir, id, &l, p->err);
-    if (r == 0) r = p->pipe->write(p->pipe->ctx, &(uint64_t){l.len}, sizeof(uint64_t), p->err);
+    if (r == 0) r = send_listing_len(p, l.len);
     if (r < 0) return r;
-    if (p->pack->bases) return send_differences(p, i, &l);
 
     forget_earlier_trees(p);
     r = p->pipe->write(p->pipe->ctx, l.data, l.len, p->err);
@@ -141,20 +150,43 @@ static int send_tree(struct packer *p, size_t i) {
 int snapstore_send(const struct snapstore *s, const struct snapstore_pack *p, struct err *err) {
     struct packer packer;
     int r = packer_init(&packer, s, p, SNAPDIR_READ, err);
-    for (size_t i = 0; r == 0 && i < p->n_trees; i++) r = send_tree(&packer, i);
+    for (size_t i = 0; r == 0 && i < p->n_trees; i++)
+        r = p->bases ? send_differences(&packer, i) : send_tree(&packer, i);
     packer_fini(&packer);
     return r;
 }
 
 /* ---- receive ---- */
 
+static int damage_error(const struct packer *p) {
+    return err_say(p->err, -EBADMSG, "the snapshot was changed or damaged in transit");
+}
+
 static int check_digest(const struct packer *p, const void *data, size_t len,
                         const struct snapstore_id *id) {
     struct snapstore_id found;
     int r = snapstore__digest(data, len, &found);
     if (r < 0) return err_set(p->err, r, "cannot check the snapshot");
-    if (snapstore_id_eq(&found, id)) return 0;
-    return err_say(p->err, -EBADMSG, "the snapshot was changed or damaged in transit");
+    return snapstore_id_eq(&found, id) ? 0 : damage_error(p);
+}
+
+static int check_file_digest(const struct packer *p, int fd, const struct snapstore_id *id) {
+    struct snapstore_id found;
+    int r = snapstore__digest_file(fd, &found);
+    if (r < 0) return err_set(p->err, r, "cannot check the snapshot");
+    return snapstore_id_eq(&found, id) ? 0 : damage_error(p);
+}
+
+static int check_tree_size(const struct packer *p, size_t i, uint64_t bytes) {
+    if (!p->pack->most_bytes || bytes <= p->pack->most_bytes[i]) return 0;
+    return err_say(p->err, -EBADMSG, "the snapshot is larger than its recorded size");
+}
+
+static int receive_listing_len(const struct packer *p, uint64_t *ret) {
+    const uint64_t most = p->pack->most_listing_bytes;
+    const int r = p->pipe->read(p->pipe->ctx, ret, sizeof *ret, p->err);
+    if (r < 0) return r;
+    return !*ret || *ret > LISTING_MAX || (most && *ret > most) ? damage_error(p) : 0;
 }
 
 /* Allocates as data arrives, because the announced length is untrusted. */
@@ -173,17 +205,11 @@ static int read_plain_listing(struct packer *p, size_t len, char **ret) {
     return r;
 }
 
-/* DELTA is NULL unless the listing comes as a difference. */
-static int receive_listing(struct packer *p, const struct pack_delta *delta,
-                           const struct snapstore_id *id, struct listing *ret) {
-    uint64_t len = 0, most = p->pack->most_listing_bytes;
-    int r = p->pipe->read(p->pipe->ctx, &len, sizeof len, p->err);
-    if (r < 0) return r;
-    if (!len || len > LISTING_MAX || (most && len > most))
-        return err_say(p->err, -EBADMSG, "the snapshot was changed or damaged in transit");
-
+static int receive_listing(struct packer *p, const struct snapstore_id *id, struct listing *ret) {
     auto_free char *data = NULL;
-    r = delta ? pack_delta_receive_listing(delta, len, &data) : read_plain_listing(p, len, &data);
+    uint64_t len = 0;
+    int r = receive_listing_len(p, &len);
+    if (r == 0) r = read_plain_listing(p, len, &data);
     if (r == 0) r = check_digest(p, data, len, id);
     return r < 0 ? r : listing_parse(steal_ptr(&data), len, ret, p->err);
 }
@@ -234,26 +260,36 @@ static int receive_chunks(struct packer *p, const struct listing *l) {
 static int receive_tree(struct packer *p, size_t i) {
     const struct snapstore_id *id = &p->pack->trees[i];
     auto_listing struct listing l = {0};
-    const struct pack_delta *delta = NULL;
-    struct pack_delta of_tree;
-    if (p->pack->bases) {
-        of_tree = delta_of_tree(p, i);
-        delta = &of_tree;
-    }
-
-    int r = receive_listing(p, delta, id, &l);
-    if (r == 0 && p->pack->most_bytes && l.bytes > p->pack->most_bytes[i])
-        r = err_say(p->err, -EBADMSG, "the snapshot is larger than its recorded size");
-    if (r == 0)
-        r = delta ? pack_delta_receive_patch(delta, &l, &p->lacking_bytes) : receive_chunks(p, &l);
+    int r = receive_listing(p, id, &l);
+    if (r == 0) r = check_tree_size(p, i, l.bytes);
+    if (r == 0) r = receive_chunks(p, &l);
     return r < 0 ? r : snapdir_put_tree(&p->dir, id, l.data, l.len, p->err);
+}
+
+static int receive_differences(struct packer *p, size_t i) {
+    const struct pack_delta d = delta_of_tree(p, i);
+    auto_draft struct snapdir_draft listing = SNAPDIR_NO_DRAFT;
+    auto_tree_file struct tree_file tree = TREE_FILE_CLOSED;
+    uint64_t len = 0;
+    int r = snapdir_draft_begin(&p->dir, &listing);
+    if (r < 0) return err_set(p->err, r, "cannot write to the snapshot store");
+
+    r = receive_listing_len(p, &len);
+    if (r == 0) r = snapdir_check_free_space(&p->dir, p->dir.top, len, p->err);
+    if (r == 0) r = pack_delta_receive_listing(&d, len, listing.fd);
+    if (r == 0) r = check_file_digest(p, listing.fd, d.tree);
+    if (r == 0) r = tree_file_load(&tree, listing.fd, p->err);
+    if (r == 0) r = check_tree_size(p, i, tree.bytes);
+    if (r == 0) r = pack_delta_receive_patch(&d, &tree, &p->lacking_bytes);
+    return r < 0 ? r : snapdir_put_tree_draft(&p->dir, d.tree, &listing, p->err);
 }
 
 int snapstore_receive(const struct snapstore *s, const struct snapstore_pack *p,
                       uint64_t *ret_bytes, struct err *err) {
     struct packer packer;
     int r = packer_init(&packer, s, p, SNAPDIR_WRITE, err);
-    for (size_t i = 0; r == 0 && i < p->n_trees; i++) r = receive_tree(&packer, i);
+    for (size_t i = 0; r == 0 && i < p->n_trees; i++)
+        r = p->bases ? receive_differences(&packer, i) : receive_tree(&packer, i);
     if (r == 0) *ret_bytes = packer.lacking_bytes;
     packer_fini(&packer);
     return r;

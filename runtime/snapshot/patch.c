@@ -5,12 +5,10 @@
 #include <fcntl.h>
 #include <pthread.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
-#include "proto/base/vec.h"
 #include "runtime/snapshot/base_tree.h"
 #include "runtime/snapshot/references.h"
 
@@ -48,11 +46,9 @@ static int write_error(struct err *err, int code) {
 }
 
 int patch_writer_begin(struct patch_writer *w, const struct snapdir *s, struct err *err) {
-    *w = (struct patch_writer){.store = s, .fd = -1};
-    const int r = snapdir_random_name(w->draft);
-    if (r < 0) return write_error(err, r);
-    w->fd = openat(s->work, w->draft, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    return w->fd < 0 ? write_error(err, -errno) : 0;
+    *w = (struct patch_writer){.store = s, .draft = SNAPDIR_NO_DRAFT};
+    const int r = snapdir_draft_begin(s, &w->draft);
+    return r < 0 ? write_error(err, r) : 0;
 }
 
 int patch_writer_add(struct patch_writer *w, const struct patch_head *head, const void *difference,
@@ -61,26 +57,23 @@ int patch_writer_add(struct patch_writer *w, const struct patch_head *head, cons
     const bool checks_space = !w->bytes || end / SPACE_CHECK_BYTES != w->bytes / SPACE_CHECK_BYTES;
     int r = snapdir_check_quota(w->store, end, err);
     if (r == 0 && checks_space)
-        r = snapdir_check_free_space(w->store, w->fd, SPACE_CHECK_BYTES, err);
+        r = snapdir_check_free_space(w->store, w->draft.fd, SPACE_CHECK_BYTES, err);
     if (r < 0) return r;
 
     w->bytes = end;
-    r = fd_write_all(w->fd, head, sizeof *head);
-    if (r == 0) r = fd_write_all(w->fd, difference, head->len);
+    r = fd_write_all(w->draft.fd, head, sizeof *head);
+    if (r == 0) r = fd_write_all(w->draft.fd, difference, head->len);
     return r < 0 ? write_error(err, r) : 0;
 }
 
 int patch_writer_publish(struct patch_writer *w, const struct snapstore_id *tree, struct err *err) {
     char name[PATCH_NAME_MAX];
-    const int work = w->store->work;
-    if (renameat(work, w->draft, work, patch_name(tree, name)) < 0) return write_error(err, -errno);
-    fd_close(&w->fd);
-    return 0;
+    const int r = snapdir_draft_rename(&w->draft, w->store->work, patch_name(tree, name), 0);
+    return r < 0 ? write_error(err, r) : 0;
 }
 
 void patch_writer_fini(struct patch_writer *w) {
-    if (w->fd >= 0) (void) unlinkat(w->store->work, w->draft, 0); /* the next sweep retries */
-    fd_close(&w->fd);
+    snapdir_draft_discard(&w->draft);
 }
 
 /* ---- reading in sequence ---- */
@@ -89,12 +82,6 @@ int patch_open_file(const struct snapdir *s, const struct snapstore_id *tree) {
     char name[PATCH_NAME_MAX];
     const int fd = openat(s->work, patch_name(tree, name), O_RDONLY | O_CLOEXEC);
     return fd < 0 ? -errno : fd;
-}
-
-static int read_exactly(int fd, void *data, size_t len, uint64_t at) {
-    const ssize_t got = snapdir_pread(fd, data, len, at);
-    if (got < 0) return (int) got;
-    return (size_t) got == len ? 0 : -EBADMSG;
 }
 
 int patch_cursor_next(struct patch_cursor *k) {
@@ -107,15 +94,10 @@ int patch_cursor_next(struct patch_cursor *k) {
 }
 
 int patch_cursor_read_difference(const struct patch_cursor *k, void *ret) {
-    return read_exactly(k->fd, ret, k->head.len, k->at);
+    return snapdir_pread_all(k->fd, ret, k->head.len, k->at);
 }
 
 /* ---- restoring ---- */
-
-struct record {
-    struct chunk_fingerprint chunk;
-    uint64_t at; /* of its head */
-};
 
 /* What one thread needs at a time. */
 struct reader {
@@ -128,8 +110,7 @@ struct reader {
 struct patch {
     struct base_tree base;
     int base_dir, fd;
-    struct record *records; /* sorted */
-    size_t n, cap;
+    struct tag_table records; /* the offsets of their heads */
     pthread_mutex_t lock;
     struct reader *idle;
 };
@@ -141,26 +122,20 @@ static int read_error(struct err *err, int code) {
     return err_set(err, code, "cannot read the previous copy or its update");
 }
 
-static int compare_tags(const void *a, const void *b) {
-    return memcmp(a, b, sizeof(struct chunk_fingerprint));
-}
-
-static int list_records(struct patch *p) {
-    struct patch_cursor k = {.fd = p->fd};
+static int count_records(int fd, uint64_t *ret) {
+    struct patch_cursor k = {.fd = fd};
     int r;
-    while ((r = patch_cursor_next(&k)) == 1) {
-        if (array_grow(&p->records, &p->cap, p->n + 1) < 0) return -ENOMEM;
-        p->records[p->n++] = (struct record){k.head.chunk, k.at - sizeof k.head};
-    }
-
-    if (p->n) qsort(p->records, p->n, sizeof *p->records, compare_tags);
+    for (*ret = 0; (r = patch_cursor_next(&k)) == 1;) ++*ret;
     return r;
 }
 
-static int load_base(struct patch *p, const struct snapdir *s, const struct snapstore_id *id) {
-    if (snapdir_read_tree(s, id, &p->base.listing, NULL) < 0)
-        return 0; /* the patch may not need it */
-    return base_tree_index(&p->base);
+static int index_records(struct patch *p) {
+    struct patch_cursor k = {.fd = p->fd};
+    int r = count_records(p->fd, &p->records.expected);
+    while (r >= 0 && (r = patch_cursor_next(&k)) == 1)
+        r = tag_table_add(&p->records, &k.head.chunk,
+                          (struct chunk_location){.at = k.at - sizeof k.head});
+    return r;
 }
 
 int patch_open(const struct snapdir *s, const struct snapstore_restore *what, struct patch **ret,
@@ -172,10 +147,15 @@ int patch_open(const struct snapdir *s, const struct snapstore_restore *what, st
 
     struct patch *p = mem_alloc(sizeof *p);
     if (!p) return read_error(err, -ENOMEM);
-    *p = (struct patch){
-        .base_dir = what->base_dir, .fd = steal_fd(&fd), .lock = PTHREAD_MUTEX_INITIALIZER};
-    int r = p->fd >= 0 ? list_records(p) : 0;
-    if (r == 0 && what->base) r = load_base(p, s, what->base);
+    *p = (struct patch){.base_dir = what->base_dir,
+                        .fd = steal_fd(&fd),
+                        .records.store = s,
+                        .lock = PTHREAD_MUTEX_INITIALIZER};
+    base_tree_init(&p->base, s);
+    /* The patch may not need the base. */
+    if (what->base) (void) !tree_file_open(&p->base.file, s, what->base, NULL);
+
+    const int r = p->fd >= 0 ? index_records(p) : 0;
     if (r < 0) {
         patch_free(p);
         return read_error(err, r);
@@ -193,7 +173,7 @@ void patch_free(struct patch *p) {
     }
     base_tree_fini(&p->base);
     fd_close(&p->fd);
-    mem_free(p->records);
+    tag_table_fini(&p->records);
     mem_free(p);
 }
 
@@ -216,26 +196,27 @@ static void return_reader(struct patch *p, struct reader *t) {
     pthread_mutex_unlock(&p->lock);
 }
 
-static int read_from_base(const struct patch *p, struct reader *t, struct base_chunk c,
+static int read_from_base(const struct patch *p, struct reader *t, struct chunk_location c,
                           uint8_t *data) {
     if (t->base_file < 0 || t->base_entry != c.entry) {
         fd_close(&t->base_file);
-        const int fd = references_open_file_in(p->base_dir, &p->base.listing, c.entry);
+        const int fd = references_open_file_in(p->base_dir, &p->base.file.outline, c.entry);
         if (fd < 0) return fd == -ETXTBSY ? -EBADMSG : fd;
         t->base_file = fd;
         t->base_entry = c.entry;
     }
-    return read_exactly(t->base_file, data, c.len, c.chunk->place * CHUNK_BYTES);
+    return snapdir_pread_all(t->base_file, data, c.len, c.at);
 }
 
-static int apply_record(const struct patch *p, struct reader *t, const struct record *record,
-                        struct chunk_io *h, uint32_t len) {
-    struct patch_cursor k = {.fd = p->fd, .at = record->at};
+static int apply_record(struct patch *p, struct reader *t, uint64_t record_at, struct chunk_io *h,
+                        uint32_t len) {
+    struct patch_cursor k = {.fd = p->fd, .at = record_at};
     int r = patch_cursor_next(&k);
     if (r != 1) return r < 0 ? r : -EBADMSG;
 
-    const struct base_chunk old = base_tree_find(&p->base, &k.head.old);
-    r = old.chunk ? read_from_base(p, t, old, h->data) : 0;
+    struct chunk_location old = {0};
+    r = base_tree_find(&p->base, &k.head.old, &old);
+    if (r == 1) r = read_from_base(p, t, old, h->data);
     if (r == 0) r = patch_cursor_read_difference(&k, t->difference);
     if (r < 0) return r;
 
@@ -244,14 +225,15 @@ static int apply_record(const struct patch *p, struct reader *t, const struct re
     return delta_decode_chunk(h->codec, difference, h->data, old.len, len);
 }
 
-static int assemble_chunk(const struct patch *p, struct reader *t,
-                          const struct chunk_fingerprint *tag, struct chunk_io *h, uint32_t len) {
-    const struct record *record =
-        p->n ? bsearch(tag, p->records, p->n, sizeof *p->records, compare_tags) : NULL;
-    if (record) return apply_record(p, t, record, h, len);
+static int assemble_chunk(struct patch *p, struct reader *t, const struct chunk_fingerprint *tag,
+                          struct chunk_io *h, uint32_t len) {
+    struct chunk_location record, same;
+    int r = tag_table_find(&p->records, tag, &record);
+    if (r != 0) return r < 0 ? r : apply_record(p, t, record.at, h, len);
 
-    const struct base_chunk same = base_tree_find(&p->base, tag);
-    return same.chunk && same.len == len ? read_from_base(p, t, same, h->data) : -EBADMSG;
+    r = base_tree_find(&p->base, tag, &same);
+    if (r < 0) return r;
+    return r == 1 && same.len == len ? read_from_base(p, t, same, h->data) : -EBADMSG;
 }
 
 int patch_read_chunk(struct patch *p, const struct snapstore_id *id, uint32_t len,

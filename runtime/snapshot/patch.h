@@ -21,8 +21,7 @@ bool patch_head_is_valid(const struct patch_head *h);
 
 struct patch_writer {
     const struct snapdir *store;
-    char draft[SNAPDIR_NAME_MAX];
-    int fd;
+    struct snapdir_draft draft;
     uint64_t bytes;
 };
 

@@ -10,24 +10,17 @@
 #include "runtime/snapshot/block_hashes.h"
 #include "runtime/snapshot/patch.h"
 
-enum { TAG_SLOTS_MIN = 256 };
-
-/* Open addressing. Tags are keyed, so their bits serve as the hash. */
-struct tag_set {
-    struct chunk_fingerprint *slots; /* zeros: empty */
-    size_t n, n_slots;
-};
-
 struct patch_capture {
     const struct snapdir *store;
     uint8_t key[FINGERPRINT_KEY_BYTES];
     uint64_t salt; /* of the block hashes */
+    struct snapstore_id base_id;
     struct base_tree base;
     int series;
 
     pthread_mutex_t lock; /* guards the fields below */
     struct patch_writer writer;
-    struct tag_set added;
+    struct tag_table added;
     uint64_t changed_bytes;
 };
 
@@ -43,45 +36,13 @@ static bool tags_equal(const struct chunk_fingerprint *a, const struct chunk_fin
     return memcmp(a, b, sizeof *a) == 0;
 }
 
-static struct chunk_fingerprint *find_slot(const struct tag_set *s,
-                                           const struct chunk_fingerprint *tag) {
-    size_t at;
-    memcpy(&at, tag, sizeof at);
-    for (;; at++) {
-        struct chunk_fingerprint *slot = &s->slots[at & (s->n_slots - 1)];
-        if (tags_equal(slot, tag) || tags_equal(slot, &no_tag)) return slot;
-    }
-}
-
-static int grow_set(struct tag_set *s) {
-    struct tag_set larger = {.n = s->n, .n_slots = s->n_slots ? 2 * s->n_slots : TAG_SLOTS_MIN};
-    larger.slots = mem_array(larger.n_slots, sizeof *larger.slots);
-    if (!larger.slots) return -ENOMEM;
-
-    for (size_t i = 0; i < s->n_slots; i++)
-        if (!tags_equal(&s->slots[i], &no_tag)) *find_slot(&larger, &s->slots[i]) = s->slots[i];
-    mem_free(s->slots);
-    *s = larger;
-    return 0;
-}
-
-/* Returns 1 if TAG is new. */
-static int add_to_set(struct tag_set *s, const struct chunk_fingerprint *tag) {
-    if (s->n >= s->n_slots / 4 * 3 && grow_set(s) < 0) return -ENOMEM;
-
-    struct chunk_fingerprint *slot = find_slot(s, tag);
-    if (tags_equal(slot, tag)) return 0;
-    *slot = *tag;
-    s->n++;
-    return 1;
-}
-
 /* Returns 1 if the caller must write the chunk into the patch. */
 static int claim_chunk(struct patch_capture *p, const struct chunk_fingerprint *tag) {
-    if (base_tree_find(&p->base, tag).chunk) return 0;
+    const int in_base = base_tree_find(&p->base, tag, NULL);
+    if (in_base != 0) return in_base < 0 ? in_base : 0;
 
     pthread_mutex_lock(&p->lock);
-    const int r = add_to_set(&p->added, tag);
+    const int r = tag_table_add(&p->added, tag, (struct chunk_location){0});
     pthread_mutex_unlock(&p->lock);
     return r;
 }
@@ -97,14 +58,13 @@ static bool has_version(const struct chunk_version known[static CHUNK_VERSIONS],
 
 /* The version in the base from which the fewest blocks of NOW differ, or NULL. */
 static const struct chunk_version *
-choose_old_version(const struct patch_capture *p,
-                   const struct chunk_version known[static CHUNK_VERSIONS],
+choose_old_version(struct patch_capture *p, const struct chunk_version known[static CHUNK_VERSIONS],
                    const struct chunk_version *now) {
     const struct chunk_version *best = NULL;
     int fewest = DELTA_BLOCKS + 1;
     for (const struct chunk_version *v = known; v < known + CHUNK_VERSIONS; v++) {
         const int changed = __builtin_popcountll(delta_changed_blocks(&v->hashes, &now->hashes));
-        if (changed >= fewest || !base_tree_find(&p->base, &v->tag).chunk) continue;
+        if (changed >= fewest || base_tree_find(&p->base, &v->tag, NULL) != 1) continue;
         best = v;
         fewest = changed;
     }
@@ -170,13 +130,15 @@ int patch_capture_begin(const struct snapdir *s, const struct snapstore_id *base
     struct patch_capture *p = mem_alloc(sizeof *p);
     if (!p) return capture_error(err, -ENOMEM);
     *p = (struct patch_capture){.store = s,
+                                .base_id = *base,
                                 .series = block_hashes_open_series(s, series),
                                 .lock = PTHREAD_MUTEX_INITIALIZER,
-                                .writer.fd = -1};
+                                .writer.draft = SNAPDIR_NO_DRAFT,
+                                .added.store = s};
+    base_tree_init(&p->base, s);
+    (void) !tree_file_open(&p->base.file, s, base, NULL);
 
     int r = p->series < 0 ? p->series : derive_keys(p);
-    if (r == 0 && snapdir_read_tree(s, base, &p->base.listing, NULL) == 0)
-        r = base_tree_index(&p->base);
     r = r < 0 ? capture_error(err, r) : patch_writer_begin(&p->writer, s, err);
     if (r < 0)
         patch_capture_free(p);
@@ -190,12 +152,16 @@ void patch_capture_free(struct patch_capture *p) {
     base_tree_fini(&p->base);
     fd_close(&p->series);
     patch_writer_fini(&p->writer);
-    mem_free(p->added.slots);
+    tag_table_fini(&p->added);
     mem_free(p);
 }
 
-bool patch_capture_base_has(const struct patch_capture *p, const struct snapstore_id *id) {
-    return base_tree_find(&p->base, keyed_id_tag(id)).chunk != NULL;
+bool patch_capture_base_is(const struct patch_capture *p, const struct snapstore_id *tree) {
+    return p->base.file.fd >= 0 && snapstore_id_eq(&p->base_id, tree);
+}
+
+bool patch_capture_base_has(struct patch_capture *p, const struct snapstore_id *chunk) {
+    return base_tree_find(&p->base, keyed_id_tag(chunk), NULL) == 1;
 }
 
 uint64_t patch_capture_changed_bytes(const struct patch_capture *p) {
@@ -210,7 +176,7 @@ int patch_capture_open_hashes(const struct patch_capture *p, const char *inode,
 void patch_capture_end_input(struct patch_capture *p, const struct map *inodes) {
     block_hashes_prune(p->series, inodes);
     base_tree_fini(&p->base);
-    mem_free(steal_ptr(&p->added.slots));
+    tag_table_fini(&p->added);
 }
 
 int patch_capture_publish(struct patch_capture *p, const struct snapstore_id *tree,

@@ -14,7 +14,8 @@ must_use int patch_capture_begin(const struct snapdir *s, const struct snapstore
                                  const char *series, struct patch_capture **ret, struct err *err);
 void patch_capture_free(struct patch_capture *p); /* discards an unpublished patch; NULL allowed */
 
-bool patch_capture_base_has(const struct patch_capture *p, const struct snapstore_id *id);
+bool patch_capture_base_is(const struct patch_capture *p, const struct snapstore_id *tree);
+bool patch_capture_base_has(struct patch_capture *p, const struct snapstore_id *chunk);
 /* The size of the blocks in the patch, before compression. Not while chunks are added. */
 uint64_t patch_capture_changed_bytes(const struct patch_capture *p);
 

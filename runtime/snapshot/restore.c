@@ -27,7 +27,7 @@ struct restore {
     struct chunks *chunks;
     struct patch *patch; /* or NULL */
     struct thread_pool *pool;
-    struct listing to, from;
+    struct tree_file to, from;
     bool *touched; /* for each entry of TO */
     size_t n_touched, n_made;
     int top, disk;           /* the destination, and the result of open_dir_for_space_checks */
@@ -55,6 +55,12 @@ static int open_below(int dir, const char *name, int flags) {
 }
 
 /* ---- file data ---- */
+
+/* E is an entry of TREE, or NULL for a file without chunks. */
+static struct table_reader reader_of(const struct tree_file *tree, const struct listing_entry *e) {
+    if (!e) return (struct table_reader){.fd = -1};
+    return (struct table_reader){.fd = tree->fd, .unread = tree->tables[e - tree->outline.entries]};
+}
 
 /* Reads chunk C of E into H->data. */
 static int load_chunk(const struct restore *t, const struct listing_entry *e,
@@ -89,20 +95,24 @@ static int write_chunks(const struct crew_job *job, bool has_old_data, struct ch
                         struct err *err) {
     const struct restore *t = job->ctx;
     const struct listing_entry *e = job->what;
-    size_t n;
-    const struct listing_chunk *p = listing_file_chunks(e->head, &n);
-    for (size_t k = job->from; k < job->to; k++) {
+    const struct chunk_table *table = &t->to.tables[e - t->to.outline.entries];
+    const size_t n = job->to - job->from;
+    struct listing_chunk p[CHUNKS_PER_JOB];
+    int r = snapdir_pread_all(t->to.fd, p, n * sizeof *p, table->at + job->from * sizeof *p);
+    if (r < 0) return err_set(err, r, "cannot read the list of files");
+
+    for (size_t k = 0; k < n; k++) {
         const uint32_t len = listing_chunk_len(e->head->size, p[k].place);
         const uint64_t at = p[k].place * CHUNK_BYTES;
-        int r = load_chunk(t, e, &p[k], h, err);
+        r = load_chunk(t, e, &p[k], h, err);
         if (r < 0) return r;
         r = has_old_data ? write_changed_pages(job->fd, h->data, len, at)
                          : fd_pwrite_all(job->fd, h->data, len, at);
         if (r < 0) return err_set(err, r, "cannot restore a file");
     }
-    if (job->to - job->from < CHUNKS_PER_JOB) return 0;
+    if (n < CHUNKS_PER_JOB) return 0;
     /* Start writeback early. The final sync reports errors. */
-    (void) sync_file_range(job->fd, (off_t) (p[job->from].place * CHUNK_BYTES),
+    (void) sync_file_range(job->fd, (off_t) (p[0].place * CHUNK_BYTES),
                            (off_t) CHUNKS_PER_JOB * CHUNK_BYTES, SYNC_FILE_RANGE_WRITE);
     return snapdir_check_free_space(&t->shelf, t->disk, 0, err);
 }
@@ -122,48 +132,92 @@ static int punch_chunk_hole(int fd, uint64_t place) {
                : 0;
 }
 
-/* Queues a write for each run of file chunks that differs from OLD, which may be NULL. */
+/* The chunks that a file has before the restore. */
+struct old_chunks {
+    struct table_reader reader;
+    struct listing_chunk next;
+    int has_next; /* or an error */
+};
+
+/* Turns the old chunks before PLACE into holes. */
+static int remove_old_chunks_before(struct old_chunks *old, int fd, uint64_t place) {
+    while (old->has_next == 1 && old->next.place < place) {
+        const int r = punch_chunk_hole(fd, old->next.place);
+        if (r < 0) return r;
+        old->has_next = table_reader_next(&old->reader, &old->next);
+    }
+    return old->has_next < 0 ? old->has_next : 0;
+}
+
+/* Moves on to the next chunk in NEW. Returns 1 if the file FD already has it. */
+static int compare_next_chunk(struct table_reader *new, struct old_chunks *old, int fd) {
+    struct listing_chunk chunk;
+    int r = table_reader_next(new, &chunk);
+    if (r != 1) return r < 0 ? r : -EBADMSG;
+    r = remove_old_chunks_before(old, fd, chunk.place);
+    if (r < 0 || !old->has_next || old->next.place != chunk.place) return r;
+
+    const bool is_same = snapstore_id_eq(&old->next.id, &chunk.id);
+    old->has_next = table_reader_next(&old->reader, &old->next);
+    return is_same;
+}
+
+/* Queues a write for each run of file chunks that differs from WAS, which may be NULL. */
 static int queue_changed_chunks(struct restore *t, int fd, struct listing_entry *e,
-                                const struct listing_head *old) {
-    size_t n, n_old = 0, o = 0;
-    const struct listing_chunk *p = listing_file_chunks(e->head, &n);
-    const struct listing_chunk *was = old ? listing_file_chunks(old, &n_old) : NULL;
+                                const struct listing_entry *was) {
+    struct table_reader new = reader_of(&t->to, e);
+    struct old_chunks old = {.reader = reader_of(&t->from, was)};
     struct crew_job job = {
-        .run = old ? update_old_file : fill_new_file, .ctx = t, .what = e, .fd = fd};
+        .run = was ? update_old_file : fill_new_file, .ctx = t, .what = e, .fd = fd};
     if (ftruncate(fd, (off_t) e->head->size) < 0) return restore_file_error(t, -errno, e->name);
-    for (size_t k = 0; k <= n; k++) {
-        uint64_t place = k < n ? p[k].place : (e->head->size + CHUNK_BYTES - 1) / CHUNK_BYTES;
-        int r = 0;
-        while (r == 0 && o < n_old && was[o].place < place)
-            r = punch_chunk_hole(fd, was[o++].place);
-        if (r < 0) return restore_file_error(t, r, e->name);
-        bool there = k < n && o < n_old && was[o].place == place;
-        bool skip = k == n || (there && snapstore_id_eq(&was[o].id, &p[k].id));
-        o += there;
-        job.to = k + !skip;
-        if (!skip && job.to - job.from < CHUNKS_PER_JOB) continue;
-        if (job.to > job.from && (r = thread_pool_submit(t->pool, &job, t->err)) < 0) return r;
+
+    old.has_next = table_reader_next(&old.reader, &old.next);
+    for (size_t k = 0, n = new.unread.n; k < n; k++) {
+        const int is_same = compare_next_chunk(&new, &old, fd);
+        if (is_same < 0) return restore_file_error(t, is_same, e->name);
+
+        job.to = is_same ? k : k + 1;
+        const bool run_ends = is_same || k + 1 == n || job.to - job.from == CHUNKS_PER_JOB;
+        if (!run_ends) continue;
+        const int r = job.to > job.from ? thread_pool_submit(t->pool, &job, t->err) : 0;
+        if (r < 0) return r;
         job.from = k + 1;
     }
-    return 0;
+
+    const int r =
+        remove_old_chunks_before(&old, fd, (e->head->size + CHUNK_BYTES - 1) / CHUNK_BYTES);
+    return r < 0 ? restore_file_error(t, r, e->name) : 0;
+}
+
+/* False also after a read error, which the restore of the file then reports. */
+static bool have_same_chunks(const struct restore *t, const struct listing_entry *was,
+                             const struct listing_entry *e) {
+    struct table_reader old = reader_of(&t->from, was), new = reader_of(&t->to, e);
+    if (old.unread.n != new.unread.n) return false;
+
+    for (uint32_t left = new.unread.n; left > 0; left--) {
+        struct listing_chunk a, b;
+        if (table_reader_next(&old, &a) != 1 || table_reader_next(&new, &b) != 1) return false;
+        if (memcmp(&a, &b, sizeof a) != 0) return false;
+    }
+    return true;
 }
 
 static int copy_loose_file(const struct restore *t, int from, int to,
                            const struct listing_entry *e) {
     auto_free uint8_t *data = mem_alloc(CHUNK_BYTES);
-    size_t n;
-    const struct listing_chunk *p = listing_file_chunks(e->head, &n);
+    struct table_reader reader = reader_of(&t->to, e);
     if (!data) return restore_file_error(t, -ENOMEM, e->name);
-    for (size_t k = 0; k < n; k++) {
-        const uint64_t offset = p[k].place * CHUNK_BYTES;
-        int r = snapdir_read_file_chunk(from, e->head, &p[k], data);
-        if (r == 0)
-            r = fd_pwrite_all(to, data, listing_chunk_len(e->head->size, p[k].place), offset);
+    for (size_t k = 0, n = reader.unread.n; k < n; k++) {
+        struct listing_chunk chunk = {0};
+        int r = table_reader_next(&reader, &chunk);
+        const uint64_t offset = chunk.place * CHUNK_BYTES;
+        const uint32_t len = listing_chunk_len(e->head->size, chunk.place);
+        if (r >= 0) r = snapdir_read_file_chunk(from, e->head, &chunk, data);
+        if (r == 0) r = fd_pwrite_all(to, data, len, offset);
         if (r < 0) return restore_file_error(t, r, e->name);
         if ((k + 1) % CHUNKS_PER_JOB && k + 1 < n) continue;
-        if (t->short_of_room)
-            loose_punch_hole(&t->shelf, from, 0,
-                             offset + listing_chunk_len(e->head->size, p[k].place));
+        if (t->short_of_room) loose_punch_hole(&t->shelf, from, 0, offset + len);
         if ((r = snapdir_check_cancel(&t->shelf, t->err)) < 0) return r;
     }
     return ftruncate(to, (off_t) e->head->size) < 0 ? restore_file_error(t, -errno, e->name) : 0;
@@ -171,7 +225,7 @@ static int copy_loose_file(const struct restore *t, int from, int to,
 
 /* Creates ENTRY in DIR from its loose file. Returns 1 if it has none. */
 static int restore_from_loose_file(const struct restore *t, int dir, uint32_t entry) {
-    const struct listing_entry *e = &t->to.entries[entry];
+    const struct listing_entry *e = &t->to.outline.entries[entry];
     char name[LOOSE_NAME_MAX];
     loose_name(t->loose_entries[entry], name);
     /* A link cannot cross mounts or quota projects. */
@@ -188,12 +242,13 @@ static int restore_from_loose_file(const struct restore *t, int dir, uint32_t en
 
 static int open_directory_entry(const struct restore *t, uint32_t entry) {
     if (!entry) return open_below(t->top, ".", O_PATH | O_DIRECTORY);
-    auto_fd int above = open_directory_entry(t, t->to.entries[entry].parent);
-    return above < 0 ? above : open_below(above, t->to.entries[entry].name, O_PATH | O_DIRECTORY);
+    auto_fd int above = open_directory_entry(t, t->to.outline.entries[entry].parent);
+    return above < 0 ? above
+                     : open_below(above, t->to.outline.entries[entry].name, O_PATH | O_DIRECTORY);
 }
 
 static int make_hard_link(const struct restore *t, int dir, const struct listing_entry *e) {
-    const struct listing_entry *first = &t->to.entries[e->head->size];
+    const struct listing_entry *first = &t->to.outline.entries[e->head->size];
     auto_fd int there = open_directory_entry(t, first->parent);
     if (there < 0) return there;
     return linkat(there, first->name, dir, e->name, 0) < 0 ? -errno : 0;
@@ -224,8 +279,8 @@ static int restore_directory(struct restore *t, int dir, uint32_t entry,
 /* OLD is the existing entry to reuse, or NULL. */
 static int restore_entry(struct restore *t, int dir, uint32_t entry,
                          const struct listing_entry *old) {
-    struct listing_entry *e = &t->to.entries[entry];
-    bool same = old && entries_are_identical(old->head, e->head);
+    struct listing_entry *e = &t->to.outline.entries[entry];
+    bool same = old && entries_are_identical(old->head, e->head) && have_same_chunks(t, old, e);
     if (!same && e->head->mode) mark_touched(t, entry);
     if (!old) mark_touched(t, e->parent);
     int r = old || ++t->n_made % NAMES_PER_SPACE_CHECK
@@ -243,8 +298,7 @@ static int restore_entry(struct restore *t, int dir, uint32_t entry,
         if (!old && t->loose >= 0 && (r = restore_from_loose_file(t, dir, entry)) <= 0) return r;
         auto_fd int fd =
             open_below(dir, e->name, old ? O_RDWR | O_NONBLOCK : O_WRONLY | O_CREAT | O_EXCL);
-        return fd < 0 ? restore_file_error(t, fd, e->name)
-                      : queue_changed_chunks(t, fd, e, old ? old->head : NULL);
+        return fd < 0 ? restore_file_error(t, fd, e->name) : queue_changed_chunks(t, fd, e, old);
     }
     r = make_link_or_special_file(t, dir, e);
     return r < 0 ? restore_file_error(t, r, e->name) : 0;
@@ -252,7 +306,7 @@ static int restore_entry(struct restore *t, int dir, uint32_t entry,
 
 static int restore_directory(struct restore *t, int dir, uint32_t entry,
                              const struct listing_entry *old) {
-    const struct listing_entry *to = t->to.entries, *from = t->from.entries;
+    const struct listing_entry *to = t->to.outline.entries, *from = t->from.outline.entries;
     uint32_t b = entry + 1, a = old ? (uint32_t) (old - from) + 1 : 0, a_end = old ? old->end : 0;
     int r = 0;
     while (r == 0 && (a < a_end || b < to[entry].end)) {
@@ -284,10 +338,10 @@ static int sync_entry(int dir, const struct listing_entry *e) {
 /* Calls ACT in post-order for the touched entries at and below ENTRY, which is in DIR. */
 static int for_each_touched_entry(const struct restore *t, int dir, uint32_t entry,
                                   int (*act)(int dir, const struct listing_entry *e)) {
-    const struct listing_entry *e = &t->to.entries[entry];
+    const struct listing_entry *e = &t->to.outline.entries[entry];
     auto_fd int below = e->end > entry + 1 ? open_below(dir, e->name, O_PATH | O_DIRECTORY) : -1;
     int r = snapdir_check_cancel(&t->shelf, t->err);
-    for (uint32_t k = entry + 1; r == 0 && k < e->end; k = t->to.entries[k].end)
+    for (uint32_t k = entry + 1; r == 0 && k < e->end; k = t->to.outline.entries[k].end)
         r = below < 0 ? restore_file_error(t, below, e->name)
                       : for_each_touched_entry(t, below, k, act);
     if (r < 0 || !t->touched[entry]) return r;
@@ -303,17 +357,17 @@ static int check_empty(const struct restore *t) {
                  : 0;
 }
 
-/* Must run before listing_narrow_to_subtree, which renumbers the entries; loose files are named by the old numbers. */
+/* Must run before tree_file_narrow_to_subtree, which renumbers the entries; loose files are named by the old numbers. */
 static int lock_and_index_loose_files(struct restore *t, const struct snapstore_restore *what) {
-    const uint32_t top = what->path ? listing_find(&t->to, what->path) : 0;
+    const uint32_t top = what->path ? listing_find(&t->to.outline, what->path) : 0;
     t->loose = loose_lock(&t->shelf, &what->tree);
     if (t->loose == -ENOENT) return 0;
-    t->loose_entries = mem_array(t->to.n + 1, sizeof *t->loose_entries);
+    t->loose_entries = mem_array(t->to.outline.n + 1, sizeof *t->loose_entries);
     if (t->loose < 0 || !t->loose_entries)
         return err_set(t->err, t->loose < 0 ? t->loose : -ENOMEM,
                        "cannot open the downloaded files");
-    for (uint32_t i = top; i < t->to.n; i++)
-        t->loose_entries[i - top + (what->path != NULL)] = listing_inode(&t->to, i);
+    for (uint32_t i = top; i < t->to.outline.n; i++)
+        t->loose_entries[i - top + (what->path != NULL)] = listing_inode(&t->to.outline, i);
     t->take_loose = what->take_loose;
     return 0;
 }
@@ -331,16 +385,15 @@ static int check_free_space(struct restore *t, uint64_t bytes) {
 static int prepare_restore(struct restore *t, const struct snapstore *s,
                            const struct snapstore_restore *what) {
     int r = snapdir_open(&t->shelf, s, SNAPDIR_READ, t->err);
-    if (r == 0) r = snapdir_read_tree(&t->shelf, &what->tree, &t->to, t->err);
+    if (r == 0) r = tree_file_open(&t->to, &t->shelf, &what->tree, t->err);
     if (r == 0)
-        r = what->from ? snapdir_read_tree(&t->shelf, what->from, &t->from, t->err)
-                       : check_empty(t);
+        r = what->from ? tree_file_open(&t->from, &t->shelf, what->from, t->err) : check_empty(t);
     if (r == 0) r = lock_and_index_loose_files(t, what);
     if (r == 0 && !what->path) r = patch_open(&t->shelf, what, &t->patch, t->err);
     if (r == 0 && what->path)
-        r = listing_narrow_to_subtree(&t->to, what->path, SNAPSTORE_ENTRY, t->err);
+        r = tree_file_narrow_to_subtree(&t->to, what->path, SNAPSTORE_ENTRY, t->err);
     if (r == 0 && what->path && what->from)
-        r = listing_narrow_to_subtree(&t->from, what->path, SNAPSTORE_ENTRY, t->err);
+        r = tree_file_narrow_to_subtree(&t->from, what->path, SNAPSTORE_ENTRY, t->err);
     if (r == 0 && t->to.bytes > t->from.bytes) r = check_free_space(t, t->to.bytes - t->from.bytes);
     if (r == 0) r = chunks_open(&t->shelf, &t->chunks, t->err);
     if (r < 0) return r;
@@ -349,13 +402,13 @@ static int prepare_restore(struct restore *t, const struct snapstore *s,
         .obey_quotas = what->obey_quotas, .low_priority = patch_exists(&t->shelf, &what->tree)};
     r = thread_pool_new(&t->shelf, options, &t->pool, t->err);
     if (r < 0) return r;
-    t->touched = mem_array(t->to.n, sizeof *t->touched);
+    t->touched = mem_array(t->to.outline.n, sizeof *t->touched);
     return t->touched ? 0 : err_set(t->err, -ENOMEM, "cannot restore a directory");
 }
 
 static int write_and_sync_tree(struct restore *t) {
     mark_touched(t, 0);
-    int r = restore_directory(t, t->top, 0, t->from.entries);
+    int r = restore_directory(t, t->top, 0, t->from.outline.entries);
     if (r == 0) r = thread_pool_wait(t->pool, t->err);
     if (r == 0) r = for_each_touched_entry(t, t->top, 0, restore_attrs);
     if (r < 0) return r;
@@ -375,7 +428,13 @@ int snapstore_restore(const struct snapstore *s, const struct snapstore_restore 
     auto_fd int top = open_below(folder, ".", O_RDONLY | O_DIRECTORY);
     auto_fd int disk = top < 0 ? top : open_dir_for_space_checks(top);
     if (disk < 0) return err_set(err, disk, "cannot restore into a directory");
-    struct restore t = {.shelf = SNAPDIR_CLOSED, .top = top, .disk = disk, .loose = -1, .err = err};
+    struct restore t = {.shelf = SNAPDIR_CLOSED,
+                        .to = TREE_FILE_CLOSED,
+                        .from = TREE_FILE_CLOSED,
+                        .top = top,
+                        .disk = disk,
+                        .loose = -1,
+                        .err = err};
     int r = prepare_restore(&t, s, what);
     if (what->obey_quotas) sys_obey_quotas(true);
     if (r == 0) r = write_and_sync_tree(&t);
@@ -388,8 +447,8 @@ int snapstore_restore(const struct snapstore *s, const struct snapstore_restore 
     thread_pool_free(t.pool);
     patch_free(t.patch);
     chunks_free(t.chunks);
-    listing_fini(&t.to);
-    listing_fini(&t.from);
+    tree_file_close(&t.to);
+    tree_file_close(&t.from);
     mem_free(t.touched);
     mem_free(t.loose_entries);
     fd_close(&t.loose);

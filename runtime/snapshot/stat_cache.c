@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "proto/base/fd.h"
@@ -49,45 +50,82 @@ void stat_cache_save(const struct snapdir *shelf, int folder, const char *only,
     buf_fini(&b);
 }
 
-static bool load_cached_file_chunks(const struct chunks *chunks, struct inode *i,
-                                    const struct listing_head *h) {
-    size_t n;
-    const struct listing_chunk *p = listing_file_chunks(h, &n);
+/* The previous tree of a source. */
+struct cached_tree {
+    struct snapstore_capture *capture;
+    struct source *source;
+    struct snapstore_id id;
+    struct tree_file file;
+};
+
+/* A patch omits the chunks of a cached file, so its base must have them. */
+static bool base_has_chunks(const struct cached_tree *t, uint32_t entry) {
+    struct patch_capture *patch = t->source->patch;
+    if (patch_capture_base_is(patch, &t->id)) return true;
+
+    struct table_reader reader = {.fd = t->file.fd, .unread = t->file.tables[entry]};
+    struct listing_chunk chunk;
+    int r;
+    while ((r = table_reader_next(&reader, &chunk)) == 1)
+        if (!patch_capture_base_has(patch, &chunk.id)) return false;
+    return r == 0;
+}
+
+static bool load_listed_chunks(const struct cached_tree *t, uint32_t entry, struct inode *i) {
+    if (t->source->patch && !base_has_chunks(t, entry)) return false;
+
     struct span **tail = &i->spans;
-    for (size_t from = 0, to; from < n; from = to) {
-        for (to = from + 1; to < n && p[to].place == p[to - 1].place + 1;) to++;
-        struct span *s = content_new_span(&tail, p[from].place, (uint32_t) (to - from),
-                                          i->patch || chunks->shelf->options.references);
-        if (!s) return false;
-        for (size_t k = from; k < to; k++) {
-            if (i->patch && !patch_capture_base_has(i->patch, &p[k].id)) return false;
-            if (s->ids) s->ids[k - from] = p[k].id;
-            s->chunk[k - from] =
-                s->ids ? CHUNK_REFERENCED
-                       : chunks_find(chunks, &p[k].id, listing_chunk_len(h->size, p[k].place));
-            if (s->chunk[k - from] == CHUNK_NONE) return false;
-        }
+    struct span *s = content_new_span(&tail, 0, 0, t->file.fd);
+    if (s) s->listed = t->file.tables[entry];
+    return s != NULL;
+}
+
+static bool load_stored_chunks(const struct cached_tree *t, uint32_t entry, struct inode *i) {
+    struct table_reader reader = {.fd = t->file.fd, .unread = t->file.tables[entry]};
+    struct span **tail = &i->spans, *s = NULL;
+    struct listing_chunk chunk;
+    for (uint32_t left = reader.unread.n; left > 0; left--) {
+        if (table_reader_next(&reader, &chunk) != 1) return false;
+        if (!s || chunk.place >= s->place + s->n)
+            s = content_new_span(&tail, chunk.place, MIN(left, SPAN_CHUNKS), -1);
+
+        const uint32_t len = listing_chunk_len(i->head.size, chunk.place);
+        const uint32_t number = chunks_find(t->capture->chunks, &chunk.id, len);
+        if (!s || number == CHUNK_NONE) return false;
+        s->chunk[chunk.place - s->place] = number;
     }
     return true;
 }
 
-static void load_cached_inode(const struct chunks *chunks, struct source *s,
-                              const struct stamp *stamp, const struct listing_head *h) {
-    struct inode *i = scan_find_or_add_inode(s, stamp->dev, stamp->ino);
+static bool load_chunks(const struct cached_tree *t, uint32_t entry, struct inode *i) {
+    if (!t->file.tables[entry].n) return true;
+    return t->source->patch || t->capture->shelf.options.references
+               ? load_listed_chunks(t, entry, i)
+               : load_stored_chunks(t, entry, i);
+}
+
+static void load_inode(const struct cached_tree *t, uint32_t entry, const struct stamp *stamp) {
+    const struct listing_head *h = t->file.outline.entries[entry].head;
+    if (!stamp->trusted || !h->mode) return;
+    struct inode *i = scan_find_or_add_inode(t->source, stamp->dev, stamp->ino);
     if (!i || i->head.mode) return;
+
     i->head = *h;
-    if (S_ISREG(h->mode)) i->head.data_len = 0;
-    size_t extra = (size_t) i->head.xattrs_len + i->head.data_len;
+    const size_t extra = (size_t) h->xattrs_len + h->data_len;
     if (extra && !(i->extra = mem_dup(listing_xattrs(h), extra))) return;
-    s->extra_bytes += extra;
-    if (load_cached_file_chunks(chunks, i, h)) i->stamp = *stamp;
+    t->source->extra_bytes += extra;
+    if (load_chunks(t, entry, i)) i->stamp = *stamp;
+}
+
+static bool is_of_this_boot(const struct known_head *head) {
+    struct known_head now = {0};
+    return read_boot_id(&now) && memcmp(now.boot, head->boot, sizeof now.boot) == 0;
 }
 
 uint64_t stat_cache_load(struct snapstore_capture *c, struct source *s) {
     char name[STAT_CACHE_NAME_MAX];
     auto_free char *data = NULL;
-    auto_listing struct listing l = {0};
-    struct known_head head, now = {0};
+    struct known_head head;
     struct stamp stamp;
     size_t len;
     if (stat_cache_name(&c->shelf, s->folder, s->only, name) < 0 ||
@@ -95,16 +133,21 @@ uint64_t stat_cache_load(struct snapstore_capture *c, struct source *s) {
         snapstore__verify_checksum(data, len) < 0)
         return 0;
     memcpy(&head, data, sizeof head);
-    if (snapdir_read_tree(&c->shelf, &head.tree, &l, NULL) < 0) return 0;
-    if (len != sizeof head + l.n * sizeof stamp + SNAPSTORE_ID_BYTES || !read_boot_id(&now) ||
-        memcmp(now.boot, head.boot, sizeof now.boot) != 0)
-        return l.bytes;
-    for (uint32_t i = 0; i < l.n; i++) {
-        memcpy(&stamp, data + sizeof head + i * sizeof stamp, sizeof stamp);
-        if (stamp.trusted && l.entries[i].head->mode)
-            load_cached_inode(c->chunks, s, &stamp, l.entries[i].head);
+
+    struct cached_tree t = {c, s, head.tree, TREE_FILE_CLOSED};
+    if (tree_file_open(&t.file, &c->shelf, &t.id, NULL) < 0) return 0;
+    const uint32_t n = t.file.outline.n;
+    const bool is_usable =
+        len == sizeof head + n * sizeof stamp + SNAPSTORE_ID_BYTES && is_of_this_boot(&head);
+    for (uint32_t entry = 0; is_usable && entry < n; entry++) {
+        memcpy(&stamp, data + sizeof head + entry * sizeof stamp, sizeof stamp);
+        load_inode(&t, entry, &stamp);
     }
-    return l.bytes;
+
+    const uint64_t bytes = t.file.bytes;
+    s->cached_tree = steal_fd(&t.file.fd);
+    tree_file_close(&t.file);
+    return bytes;
 }
 
 static bool cached_tree_exists(const struct snapdir *shelf, const char *name) {

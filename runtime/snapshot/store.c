@@ -14,6 +14,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "runtime/snapshot/references.h"
+#include "runtime/snapshot/tree_file.h"
 
 int snapdir_check_cancel(const struct snapdir *s, struct err *err) {
     bool cancelled = s->options.cancel && atomic_load(s->options.cancel);
@@ -68,6 +69,12 @@ ssize_t snapdir_pread(int fd, void *data, size_t len, uint64_t at) {
     return (ssize_t) done;
 }
 
+int snapdir_pread_all(int fd, void *data, size_t len, uint64_t at) {
+    const ssize_t got = snapdir_pread(fd, data, len, at);
+    if (got < 0) return (int) got;
+    return (size_t) got == len ? 0 : -EBADMSG;
+}
+
 int snapdir_read_file_chunk(int fd, const struct listing_head *h, const struct listing_chunk *p,
                             uint8_t *data) {
     struct snapstore_id id;
@@ -79,19 +86,42 @@ int snapdir_read_file_chunk(int fd, const struct listing_head *h, const struct l
     return n == listing_chunk_len(h->size, p->place) && snapstore_id_eq(&id, &p->id) ? 0 : -EBADMSG;
 }
 
+int snapdir_draft_begin(const struct snapdir *s, struct snapdir_draft *ret) {
+    const int r = snapdir_random_name(ret->name);
+    if (r < 0) return r;
+    ret->work = s->work;
+    ret->fd = openat(s->work, ret->name, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    return ret->fd < 0 ? -errno : 0;
+}
+
+int snapdir_draft_rename(struct snapdir_draft *d, int dir, const char *name, unsigned flags) {
+    if (renameat2(d->work, d->name, dir, name, flags) < 0) return -errno;
+    fd_close(&d->fd);
+    return 0;
+}
+
+void snapdir_draft_discard(struct snapdir_draft *d) {
+    if (d->fd >= 0) (void) unlinkat(d->work, d->name, 0); /* the next sweep retries */
+    fd_close(&d->fd);
+}
+
+/* Not every file system has O_TMPFILE. */
+int snapdir_open_scratch(const struct snapdir *s) {
+    struct snapdir_draft d;
+    const int r = snapdir_draft_begin(s, &d);
+    if (r < 0) return r;
+    (void) unlinkat(s->work, d.name, 0); /* the next sweep retries */
+    return d.fd;
+}
+
 static int write_temp_and_rename(const struct snapdir *s, int dir, const char *name,
                                  const void *data, size_t len, unsigned rename_flags) {
-    char draft[SNAPDIR_NAME_MAX];
-    int r = snapdir_random_name(draft);
-    if (r < 0) return r;
-    auto_fd int fd = openat(s->work, draft, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (fd < 0) return -errno;
-    r = fd_write_all(fd, data, len);
+    auto_draft struct snapdir_draft d = SNAPDIR_NO_DRAFT;
+    int r = snapdir_draft_begin(s, &d);
+    if (r == 0) r = fd_write_all(d.fd, data, len);
     /* Files in `known` are only valid during this boot, so they need no fsync. */
-    if (r == 0 && dir != s->known && fsync(fd) < 0) r = -errno;
-    if (r == 0 && renameat2(s->work, draft, dir, name, rename_flags) < 0) r = -errno;
-    if (r < 0) (void) unlinkat(s->work, draft, 0); /* a later sweep retries */
-    return r;
+    if (r == 0 && dir != s->known && fsync(d.fd) < 0) r = -errno;
+    return r < 0 ? r : snapdir_draft_rename(&d, dir, name, rename_flags);
 }
 
 int snapdir_write_atomically(const struct snapdir *s, int dir, const char *name, const void *data,
@@ -190,30 +220,64 @@ void snapdir_close(struct snapdir *s) {
     fd_close(&s->top);
 }
 
-int snapdir_read_tree(const struct snapdir *s, const struct snapstore_id *id, struct listing *ret,
-                      struct err *err) {
+int snapdir_open_tree(const struct snapdir *s, const struct snapstore_id *id, struct err *err) {
     char hex[SNAPSTORE_HEX_MAX];
-    auto_free char *data = NULL;
-    size_t len;
     struct snapstore_id found;
-    int r = fd_read_file(s->trees, snapstore_id_hex(id, hex), LISTING_MAX, &data, &len);
+    auto_fd int fd = openat(s->trees, snapstore_id_hex(id, hex), O_RDONLY | O_CLOEXEC);
+    const int r = fd < 0 ? -errno : snapstore__digest_file(fd, &found);
     if (r == -ENOENT) return err_say(err, r, "snapshot data %.12s is not on this node", hex);
-    if (r == 0) r = snapstore__digest(data, len, &found);
     if (r < 0) return err_set(err, r, "cannot read the list of files %.12s", hex);
     if (!snapstore_id_eq(id, &found))
         return err_say(err, -EBADMSG, "the list of files %.12s is damaged", hex);
-    return listing_parse(steal_ptr(&data), len, ret, err);
+    return steal_fd(&fd);
+}
+
+static int read_whole_file(int fd, char **ret, size_t *ret_len) {
+    struct stat st;
+    if (fstat(fd, &st) < 0) return -errno;
+    if (st.st_size > LISTING_MAX) return -EFBIG;
+
+    *ret_len = (size_t) st.st_size;
+    *ret = mem_alloc(*ret_len + 1); /* the file may be empty */
+    return *ret ? snapdir_pread_all(fd, *ret, *ret_len, 0) : -ENOMEM;
+}
+
+int snapdir_read_listing(int fd, struct listing *ret, struct err *err) {
+    auto_free char *data = NULL;
+    size_t len = 0;
+    const int r = read_whole_file(fd, &data, &len);
+    return r < 0 ? err_set(err, r, "cannot read the list of files")
+                 : listing_parse(steal_ptr(&data), len, ret, err);
+}
+
+int snapdir_read_tree(const struct snapdir *s, const struct snapstore_id *id, struct listing *ret,
+                      struct err *err) {
+    auto_fd int fd = snapdir_open_tree(s, id, err);
+    return fd < 0 ? fd : snapdir_read_listing(fd, ret, err);
+}
+
+static int write_tree_error(struct err *err, int code) {
+    return err_set(err, code, "cannot write the list of files in the snapshot");
+}
+
+int snapdir_put_tree_draft(const struct snapdir *s, const struct snapstore_id *id,
+                           struct snapdir_draft *listing, struct err *err) {
+    char hex[SNAPSTORE_HEX_MAX];
+    struct timespec now[2];
+    int r = fsync(listing->fd) < 0 ? -errno : 0;
+    if (r == 0) r = snapdir_draft_rename(listing, s->trees, snapstore_id_hex(id, hex), 0);
+    clock_gettime(CLOCK_REALTIME, &now[0]); /* the file system's own time lags */
+    now[1] = now[0];
+    if (r == 0 && (utimensat(s->trees, hex, now, 0) < 0 || fsync(s->trees) < 0)) r = -errno;
+    return r < 0 ? write_tree_error(err, r) : 0;
 }
 
 int snapdir_put_tree(const struct snapdir *s, const struct snapstore_id *id, const void *data,
                      size_t len, struct err *err) {
-    char hex[SNAPSTORE_HEX_MAX];
-    struct timespec now[2];
-    int r = snapdir_write_atomically(s, s->trees, snapstore_id_hex(id, hex), data, len);
-    clock_gettime(CLOCK_REALTIME, &now[0]); /* the file system's own time lags */
-    now[1] = now[0];
-    if (r == 0 && (utimensat(s->trees, hex, now, 0) < 0 || fsync(s->trees) < 0)) r = -errno;
-    return r < 0 ? err_set(err, r, "cannot write the list of files in the snapshot") : 0;
+    auto_draft struct snapdir_draft listing = SNAPDIR_NO_DRAFT;
+    int r = snapdir_draft_begin(s, &listing);
+    if (r == 0) r = fd_write_all(listing.fd, data, len);
+    return r < 0 ? write_tree_error(err, r) : snapdir_put_tree_draft(s, id, &listing, err);
 }
 
 int snapstore_check_path_exists(const struct snapstore *s, const struct snapstore_id *id,
@@ -228,11 +292,11 @@ int snapstore_check_path_exists(const struct snapstore *s, const struct snapstor
 int snapstore_stat(const struct snapstore *s, const struct snapstore_id *id,
                    struct snapstore_tree *ret, struct err *err) {
     auto_snapdir struct snapdir shelf = SNAPDIR_CLOSED;
-    auto_listing struct listing l = {0};
+    auto_tree_file struct tree_file t = TREE_FILE_CLOSED;
     int r = snapdir_open(&shelf, s, SNAPDIR_READ, err);
-    if (r == 0) r = snapdir_read_tree(&shelf, id, &l, err);
+    if (r == 0) r = tree_file_open(&t, &shelf, id, err);
     if (r == 0)
         *ret = (struct snapstore_tree){
-            .id = *id, .files = l.n, .bytes = l.bytes, .listing_bytes = l.len};
+            .id = *id, .files = t.outline.n, .bytes = t.bytes, .listing_bytes = t.len};
     return r;
 }

@@ -22,19 +22,34 @@ static int sweep_loose(const struct snapdir *s, const struct snapstore_id *id, s
     return r < 0 ? err_set(err, r, "cannot remove downloaded files") : 0;
 }
 
+struct marking {
+    struct chunks *chunks;
+    bool lacks_chunks;
+};
+
+static int mark_chunk_used(void *ctx, uint32_t entry, const struct listing_chunk *chunk,
+                           uint32_t len) {
+    struct marking *m = ctx;
+    (void) entry;
+    const uint32_t number = chunks_find(m->chunks, &chunk->id, len);
+    if (number == CHUNK_NONE)
+        m->lacks_chunks = true;
+    else
+        m->chunks->all[number].used = true;
+    return 0;
+}
+
 static int mark_tree_chunks_used(const struct snapdir *s, struct chunks *chunks,
                                  const struct snapstore_id *id, struct err *err) {
-    auto_listing struct listing l = {0};
-    bool complete = true;
-    int r = snapdir_read_tree(s, id, &l, err);
-    if (r == -EBADMSG) return 0; /* a corrupt tree keeps no chunks alive */
-    for (struct listing_cursor k = {0}; r == 0 && listing_next_chunk(&l, &k);) {
-        uint32_t number = chunks_find(chunks, k.id, k.len);
-        if (number != CHUNK_NONE) chunks->all[number].used = true;
-        complete = complete && number != CHUNK_NONE;
-    }
+    auto_tree_file struct tree_file t = TREE_FILE_CLOSED;
+    struct marking m = {.chunks = chunks};
+    int r = tree_file_open(&t, s, id, err);
+    if (r < 0) return r == -EBADMSG ? 0 : r; /* a corrupt tree keeps no chunks alive */
+
+    r = tree_file_each_chunk(&t, mark_chunk_used, &m);
+    if (r < 0) return err_set(err, r, "cannot read the list of files");
     /* If the store has all chunks of the tree, the loose files of an abandoned download are redundant. */
-    return r == 0 && complete ? sweep_loose(s, id, err) : r;
+    return m.lacks_chunks ? 0 : sweep_loose(s, id, err);
 }
 
 static int mark_or_remove_tree(struct chunks *chunks, const struct snapstore_sweep *what,

@@ -4,8 +4,10 @@
 #include <errno.h>
 #include <stdint.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 
+#include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/codec/arena.h"
 #include "proto/validate/snapshot_file.h"
@@ -14,6 +16,7 @@
 #include "runtime/fs/tar.h"
 #include "runtime/snapshot/delta.h"
 #include "runtime/snapshot/listing.h"
+#include "runtime/snapshot/tree_file.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -54,6 +57,23 @@ static void as_listing(const uint8_t *data, size_t size) {
         ensure(l.n > 1 && l.entries[1].end == l.n);
 }
 
+/* Both readers of a listing must accept the same input, and find the same chunks. */
+static void as_tree_file(const uint8_t *data, size_t size) {
+    auto_listing struct listing l = {0};
+    auto_tree_file struct tree_file t = TREE_FILE_CLOSED;
+    auto_fd int fd = memfd_create("listing", MFD_CLOEXEC);
+    if (!size) return;
+    ensure(fd >= 0 && fd_write_all(fd, data, size) == 0);
+
+    ensure(tree_file_load(&t, fd, NULL) == listing_parse(mem_dup(data, size), size, &l, NULL));
+    ensure(t.outline.n == l.n && t.pieces == l.pieces && t.bytes == l.bytes);
+    for (uint32_t i = 0; i < l.n; i++) {
+        size_t n;
+        const char *chunks = (const char *) listing_file_chunks(l.entries[i].head, &n);
+        ensure(t.tables[i].n == n && (!n || l.data + t.tables[i].at == chunks));
+    }
+}
+
 static void as_texts(const uint8_t *data, size_t size) {
     Orlop__Bucket bucket;
     struct arena a;
@@ -85,6 +105,7 @@ static void as_chunk_difference(const uint8_t *data, size_t size) {
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     as_chunk_difference(data, size);
     as_listing(data, size);
+    as_tree_file(data, size);
     as_texts(data, size);
     return 0;
 }

@@ -23,6 +23,7 @@
 #include "runtime/snapshot/delta.h"
 #include "runtime/snapshot/pack.h"
 #include "runtime/snapshot/patch.h"
+#include "runtime/snapshot/tag_table.h"
 #include "tests/unit/snapshot/folders.h"
 
 enum {
@@ -86,7 +87,7 @@ static void await_big_file_idle(void) {
 /* A damaged length may make the receiver wait for more while the sender waits for it, so only data is damaged. */
 static int count_and_write(void *fd, const void *data, size_t n, struct err *err) {
     auto_free uint8_t *copy = mem_dup(data, n);
-    const bool is_data = n > sizeof(uint64_t) && n != sizeof(struct patch_head);
+    const bool is_data = n > 3 * sizeof(uint32_t) && n != sizeof(struct patch_head);
     if (is_data && flipped_offset >= sent_bytes && flipped_offset < sent_bytes + n)
         copy[flipped_offset - sent_bytes] ^= 0x10;
     sent_bytes += n;
@@ -436,21 +437,60 @@ static void changes_of_two_bits_give_distinct_block_hashes(void **state) {
     for (size_t i = 1; i < n; i++) assert_true(all[i] != all[i - 1]);
 }
 
-static void a_long_listing_is_found_in_its_base(void **state) {
-    enum { LEN = 8 << 20, SHIFT = 40 };
-    auto_free uint8_t *data = mem_alloc(LEN + SHIFT);
-    auto_free uint8_t *encoded = mem_alloc(delta_bound(LEN));
-    (void) state;
-    for (size_t i = 0; i < LEN + SHIFT; i++) data[i] = (uint8_t) folders_chance(256);
-    auto_free uint8_t *copy = mem_dup(data + SHIFT, LEN);
-    const struct delta_bytes old = {data, LEN}, new = {copy, LEN};
+static void make_files_with_long_random_names(const char *parent, int n) {
+    assert_int_equal(fd_mkdirs(AT_FDCWD, parent, 0755), 0);
+    for (int i = 0; i < n; i++) {
+        char path[256] = {0};
+        size_t len = (size_t) snprintf(path, sizeof path, "%s/", parent);
+        while (len < sizeof path - 1) path[len++] = (char) ('a' + folders_chance(26));
+        assert_int_equal(mknod(path, S_IFREG | 0600, 0), 0);
+    }
+}
 
-    const int len = delta_encode_listing(old, new, encoded);
-    assert_in_range(len, 1, LEN / 1000);
-    memset(copy, 0, LEN);
-    const struct delta_bytes delta = {encoded, (size_t) len};
-    assert_int_equal(delta_decode_listing(old, delta, copy, LEN), 0);
-    assert_true(memcmp(copy, data + SHIFT, LEN) == 0);
+static void a_long_listing_is_found_in_its_base(void **state) {
+    enum { SEGMENT_BYTES = 128 << 10, FILES = 3000 }; /* about seven segments */
+    (void) state;
+    make_files_with_long_random_names("data/a", FILES / 2);
+    make_files_with_long_random_names("data/b", FILES);
+    struct snapstore_id tree = copy_from(no_base);
+    assert_true(sent_bytes > 4 * SEGMENT_BYTES);
+
+    folders_write("data/0", 0, 1);
+    tree = copy_from(tree);
+    assert_in_range(sent_bytes, 1, 2000);
+
+    assert_int_equal(fd_remove_tree(AT_FDCWD, "data/a"), 0);
+    (void) copy_from(tree);
+    assert_in_range(sent_bytes, 1, SEGMENT_BYTES);
+}
+
+static struct chunk_fingerprint tag_of(uint64_t number) {
+    struct chunk_fingerprint tag = {{1}};
+    memcpy(tag.v + sizeof number, &number, sizeof number);
+    return tag;
+}
+
+static void a_tag_table_keeps_its_items_as_it_grows(void **state) {
+    enum { ITEMS = 20000 };
+    auto_snapdir struct snapdir store = SNAPDIR_CLOSED;
+    struct tag_table table = {.store = &store};
+    (void) state;
+    assert_int_equal(snapdir_open(&store, &local, SNAPDIR_WRITE, NULL), 0);
+    for (uint64_t i = 0; i < ITEMS; i++) {
+        const struct chunk_fingerprint tag = tag_of(i);
+        assert_int_equal(tag_table_add(&table, &tag, (struct chunk_location){.at = i}), 1);
+        assert_int_equal(tag_table_add(&table, &tag, (struct chunk_location){0}), 0);
+    }
+
+    for (uint64_t i = 0; i < 2 * ITEMS; i++) {
+        const struct chunk_fingerprint tag = tag_of(i);
+        struct chunk_location found = {.at = i};
+        assert_int_equal(tag_table_find(&table, &tag, &found), i < ITEMS);
+        assert_int_equal(found.at, i);
+    }
+    assert_int_equal(tag_table_find(&table, &(struct chunk_fingerprint){0}, NULL), 0);
+    assert_int_equal(count_matches("local/work/*"), 0);
+    tag_table_fini(&table);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -472,6 +512,7 @@ int main(void) {
         TEST(damage_in_transit_is_never_applied),
         TEST(chunks_of_any_two_lengths_round_trip),
         TEST(a_long_listing_is_found_in_its_base),
+        TEST(a_tag_table_keeps_its_items_as_it_grows),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
