@@ -91,8 +91,8 @@ static struct rec_entry keeper_entry_to_rec_entry(const struct agent *a,
                           .started_unix_ms = e->started_unix_ns / 1000000,
                           .ended_unix_ms = e->ended_unix_ns / 1000000};
     if (e->resumed) prepare_memory_save_resume_result(&a->core.paths, e->task, NULL);
-    /* A successful exit is not an OOM kill, even if child processes were killed. */
-    if (e->ended && e->exit_known && e->wait_status != 0) add_oom_details(a, e, &r);
+    /* Also after exit code 0: a supervisor may exit cleanly because its worker was killed. */
+    if (e->ended && e->exit_known) add_oom_details(a, e, &r);
     if (e->ended && find_vm_task(a, e->task)) add_vm_exit_details(a, e->task, &r);
     if (e->ended && e->relay_lost)
         snprintf(r.why, sizeof r.why,

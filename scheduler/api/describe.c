@@ -67,7 +67,8 @@ static void *fresh(struct describe *d, const ProtobufCMessageDescriptor *desc) {
 static void trouble_of_end(const struct task *t, struct err *ret) {
     const struct task_status *st = &t->status;
     const char *state = gate_state_name(st->state);
-    if (st->oom && !strstr(st->reason, MEMORY_SHORTAGE_REASON))
+    if (st->oom && st->state != ORLOP__TASK_STATE__COMPLETE &&
+        !strstr(st->reason, MEMORY_SHORTAGE_REASON))
         err_say(ret, -EINVAL, "%s: killed because it exceeded its memory limit", state);
     else if (*st->reason)
         err_say(ret, -EINVAL, "%s: %s", state, st->reason);

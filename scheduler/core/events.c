@@ -181,7 +181,7 @@ static void write_text(struct event *e, const struct change *c) {
         write_revision(e, app_history_at(c->app, 0));
     else if (c->kind == CHANGE_TASK_ASSIGNED && c->node)
         snprintf(e->text, sizeof e->text, "to node %s", c->node->name);
-    else if (c->kind == CHANGE_TASK_STATE && st->oom)
+    else if (c->kind == CHANGE_TASK_STATE && st->oom && st->state != ORLOP__TASK_STATE__COMPLETE)
         snprintf(e->text, sizeof e->text, "killed: out of memory");
     else if (c->kind == CHANGE_TASK_STATE && st->state == ORLOP__TASK_STATE__FAILED &&
              st->exit_known)

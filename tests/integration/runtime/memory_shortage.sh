@@ -75,6 +75,25 @@ case_own_limit_is_no_shortage() {
     expect_code 0 orlop rm --stop --force limited
 }
 
+case_a_kill_is_reported_after_a_clean_exit() {
+    cat >supervised.yaml <<'YAML'
+x-supervisor: &supervisor
+  image: busybox
+  command: [sh, -c, "[ ! -e /ran ] || exec sleep 1d; touch /ran; dd if=/dev/zero of=/dev/null bs=32M count=1; exit 0"]
+  mem_limit: 16m
+  stop_grace_period: 0s
+services:
+  restarts: {<<: *supervisor, restart: always}
+  job: *supervisor
+YAML
+    supervised() { orlop -p supervised -f supervised.yaml "$@" </dev/null; }
+    expect_code 0 supervised up -d
+    eventually 'supervised-restarts-1 ran out of memory' problem service.oom_killed
+    eventually 'Exited \(0\), out of memory' supervised ps -a job
+    expect "problems of a job that succeeded" 0 "$(problem service.oom_killed | grep -c supervised-job)"
+    expect_code 0 supervised down
+}
+
 case_shortage_is_reported_before_a_kill() {
     expect_code 0 allocate db 48
     for _ in 1 2 3 4 5 6 7 8 9; do expect_code 0 allocate web 15; done
