@@ -58,7 +58,8 @@ struct node_facts {
 struct scheduler_facts {
     bool has_leader;
     bool awaits_learner; /* this is the only voter, and another scheduler may have taken over */
-    bool state_unknown;  /* this scheduler has had no leader since it started */
+    bool had_leader;     /* since this scheduler started */
+    bool state_unknown;  /* it had none, and cannot tell which entries of its log are committed */
     const char *leader;  /* "" unless it is a member of a cluster */
     const char *self;    /* the node of this scheduler; likewise */
     uint32_t n, n_down;

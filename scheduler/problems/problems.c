@@ -104,6 +104,7 @@ void problems_scheduler_facts(struct sched *s, struct scheduler_facts *ret) {
     *ret = (struct scheduler_facts){
         .has_leader = s->ready,
         .awaits_learner = view.awaits_learner,
+        .had_leader = view.has_advanced,
         .state_unknown = !s->ready && (view.replay_pending || !map_len(&s->state.nodes)),
         .leader = "",
         .self = ""};
@@ -164,7 +165,7 @@ void problems_refresh_cluster(struct sched *s, bool has_leader) {
     if (s->ready) {
         derive_node_problems(s, &to);
         limits_check_state(&to, &s->state);
-    } else if (!facts.state_unknown) { /* the problems in a Raft snapshot may be long resolved */
+    } else if (facts.had_leader) { /* the problems from before a restart may be long resolved */
         add_last_leader_problems(p);
     }
     feature_each (f, cluster_problems)

@@ -100,8 +100,8 @@ struct store_view {
     uint64_t self, leader, term; /* leader 0: none is known */
     bool leading, changing;
     bool awaits_learner; /* see store_require_learner_response */
-    bool
-        replay_pending; /* since the start, no leader has said which entries of the log are committed */
+    bool has_advanced;   /* since the start, a leader has said that further entries are committed */
+    bool replay_pending; /* none has, and the log has entries that are not applied yet */
     size_t n;
     struct store_member members[STORE_MEMBERS_MAX]; /* as the log has them */
 };

@@ -322,11 +322,12 @@ void store_accept(struct store *s, uint64_t from, struct bus_stream *stream) {
 void store_get_membership_status(struct store *s, struct store_view *ret) {
     int64_t now = clock_mono_ms();
     const uint64_t applied = raft_last_applied(&s->raft);
+    const bool has_advanced = applied > s->start_applied_idx;
     *ret = (struct store_view){.self = s->id,
                                .leader = current_leader(s, now),
                                .awaits_learner = awaits_learner(s),
-                               .replay_pending =
-                                   applied == s->start_applied_idx && applied < s->start_idx,
+                               .has_advanced = has_advanced,
+                               .replay_pending = !has_advanced && applied < s->start_idx,
                                .term = s->raft.current_term,
                                .leading = s->leading,
                                .changing = s->change_cb != NULL};

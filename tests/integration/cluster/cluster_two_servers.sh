@@ -184,15 +184,13 @@ case_partition_ends_with_one_cluster() {
 }
 
 case_without_a_standby_the_first_server_does_not_wait() {
-    ORLOP_TEST_SNAPSHOT_ENTRIES=4 new_cluster
+    ORLOP_TEST_SNAPSHOT_ENTRIES=1 new_cluster # so that m2's log ends with a Raft snapshot that has the problem
     echo 'services: {crash: {image: busybox, command: ["false"], restart: always}}' >crash.yaml
-    expect_code 0 m1 -f crash.yaml up -d
-    eventually '^service\.' status_of 2 '.problems[].code'
-    for i in {1..12}; do expect_code 0 m1 secret create "s$i" crash.yaml; done
-    restart_machine 2 # it takes no more Raft snapshots, and its last one has the problem
-    wait_until 60 cluster_is 2 1 || fail "m2 does not return"
-    expect_code 0 m1 -f crash.yaml down
-    wait_until 60 m2 status || fail "problems remain: $(m2 status)"
+    for app in lasting brief; do expect_code 0 m1 -p $app -f crash.yaml up -d; done
+    for app in lasting brief; do eventually "$app" status_of 1 '.problems[].app'; done
+    # The leader replicates problems once a second, and resolves one only after five.
+    expect_code 0 m1 -p brief stop
+    eventually 'problem.resolved' m1 -p brief events --since 10m --no-follow
 
     machine_kill 1
     restart_machine 2
