@@ -18,7 +18,8 @@
 enum {
     SCAN_SLICE_NS = 15 * 1000 * 1000,
     SCAN_PAUSE_FACTOR = 50,
-    SCAN_IDLE_MS = 30000, /* certificates expire and proxies fail without a log entry */
+    FULL_SCAN_PAUSE_FACTOR = 2000, /* up to SCAN_IDLE_MS */
+    SCAN_IDLE_MS = 30000,          /* certificates expire and proxies fail without a log entry */
     STATUS_PROBLEMS_MAX = 10000,
     STATUS_PROBLEMS_BYTES = 6 << 20, /* the standbys and the pinned services need the rest */
 };
@@ -71,8 +72,13 @@ static bool is_visible(const char *tenant, const char *owner) {
     return !*tenant || str_eq(tenant, owner);
 }
 
+static bool has_changed_or_problem(const struct problems *p, const struct app *a) {
+    return map_get(&p->scan.changed, a->name) || map_get(&p->live.scopes, a->name);
+}
+
 /* Refreshes apps from position AT for one time slice. Returns where to continue, or 0 at the end. */
-static size_t refresh_apps_for_time_slice(struct sched *s, const char *tenant, size_t at) {
+static size_t refresh_apps_for_time_slice(struct sched *s, const char *tenant, bool all,
+                                          size_t at) {
     int64_t until_ns = cpu_budget_thread_cpu_ns() + SCAN_SLICE_NS;
     struct describe d;
     bool expired = false;
@@ -80,6 +86,7 @@ static size_t refresh_apps_for_time_slice(struct sched *s, const char *tenant, s
     describe_init(&d, s);
     while (!expired && map_next(&s->state.apps, &at, NULL, &value)) {
         const struct app *a = value;
+        if (!all && !has_changed_or_problem(s->problems, a)) continue;
         if (!is_visible(tenant, a->spec->app->tenant)) continue;
         refresh_app_problems(s, &d, a);
         expired = cpu_budget_thread_cpu_ns() >= until_ns;
@@ -88,20 +95,41 @@ static size_t refresh_apps_for_time_slice(struct sched *s, const char *tenant, s
     return expired ? at : 0;
 }
 
+/* A change to one app or node can cause a problem in any other app. But looking at all of them each time would make the cost
+ * of a change grow with the cluster, so full scans get a fixed share of the time. */
+static bool is_full_scan_due(const struct sched *s, bool is_quiet, int64_t now_ms) {
+    const struct problem_scan *scan = &s->problems->scan;
+    const int64_t pause_ms = scan->full_cost_ns * FULL_SCAN_PAUSE_FACTOR / 1000000;
+    return now_ms - scan->full_started_ms >=
+           (is_quiet ? SCAN_IDLE_MS : MIN(pause_ms, SCAN_IDLE_MS));
+}
+
+/* Returns false if no app needs a refresh. */
+static bool begin_background_scan(struct sched *s, int64_t now_ms) {
+    struct problem_scan *scan = &s->problems->scan;
+    const bool has_problems = map_len(&s->problems->live.scopes) > 0;
+    scan->is_full =
+        is_full_scan_due(s, !has_problems && scan->full_idx == s->state.applied_idx, now_ms);
+    if (!scan->is_full) return has_problems || map_len(&scan->changed);
+
+    map_fini(&scan->changed);
+    scan->full_idx = s->state.applied_idx;
+    scan->full_started_ms = now_ms;
+    scan->full_cost_ns = 0;
+    return true;
+}
+
 static void continue_background_scan(struct sched *s) {
     struct problem_scan *scan = &s->problems->scan;
-    int64_t now_ms = clock_mono_ms();
+    const int64_t now_ms = clock_mono_ms();
     if (now_ms < scan->paused_until_ms) return;
-    if (!scan->next_app) {
-        bool idle = scan->idx == s->state.applied_idx && !map_len(&s->problems->live.scopes);
-        if (idle && now_ms - scan->started_ms < SCAN_IDLE_MS) return;
-        scan->idx = s->state.applied_idx;
-        scan->started_ms = now_ms;
-    }
-    int64_t began_ns = cpu_budget_thread_cpu_ns();
-    scan->next_app = refresh_apps_for_time_slice(s, "", scan->next_app);
-    scan->paused_until_ms =
-        now_ms + (cpu_budget_thread_cpu_ns() - began_ns) * SCAN_PAUSE_FACTOR / 1000000;
+    if (!scan->next_app && !begin_background_scan(s, now_ms)) return;
+
+    const int64_t began_ns = cpu_budget_thread_cpu_ns();
+    scan->next_app = refresh_apps_for_time_slice(s, "", scan->is_full, scan->next_app);
+    const int64_t cost_ns = cpu_budget_thread_cpu_ns() - began_ns;
+    if (scan->is_full) scan->full_cost_ns += cost_ns;
+    scan->paused_until_ms = now_ms + cost_ns * SCAN_PAUSE_FACTOR / 1000000;
 }
 
 void problem_list_tick(struct sched *s) {
@@ -179,7 +207,7 @@ void api__cluster_status(struct sched *s, struct bus_stream *stream, const Proto
     Orlop__ClusterStatus m = ORLOP__CLUSTER_STATUS__INIT;
     if (!*q->tenant) problems_refresh_cluster(s, s->ready);
     if (s->ready)
-        (void) refresh_apps_for_time_slice(s, q->tenant,
+        (void) refresh_apps_for_time_slice(s, q->tenant, true,
                                            0); /* the background scan covers the rest */
     fill_counts(s, q->tenant, &m);
     SCOPED_ARENA(a, DESCRIBE_BUDGET_BYTES);

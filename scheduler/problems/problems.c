@@ -43,6 +43,7 @@ void problems_free(struct problems *p) {
     problem_table_clear(&p->leaderless);
     problem_table_clear(&p->journal.logged);
     audit_log_clear(&p->journal.audit);
+    map_fini(&p->scan.changed);
     mem_free(p);
 }
 
@@ -88,6 +89,8 @@ void problems_observe(struct sched *s, const struct change *c) {
         journal_apply(&s->problems->journal, c->journal, s->state.now_ms) < 0)
         sched_die("out of memory for the event journal");
     if (!s->ready) return;
+    /* Without memory, the next full scan covers the app. */
+    if (c->app) (void) !map_set(&s->problems->scan.changed, c->app->name, s);
     if (c->kind == CHANGE_APP_DELETED)
         resolve_app_problems(get_leader_problem_table(s), c->app->name);
     if (c->kind == CHANGE_RESTORED) resolve_deleted_apps(s, get_leader_problem_table(s));
@@ -175,6 +178,7 @@ void problems_refresh_cluster(struct sched *s, bool has_leader) {
 
 void problems_refresh_app(struct sched *s, const struct app *a, const struct app_facts *facts) {
     const struct problem_sink to = {add_finding, get_leader_problem_table(s), sched_now_ms(s)};
+    (void) map_del(&s->problems->scan.changed, a->name);
     if (problems_derive_app(&to, a, facts) < 0)
         log_warn("problems.derive", "app=%s error=\"out of memory\"", a->name);
     else

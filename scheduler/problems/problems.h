@@ -9,11 +9,13 @@
 #include "journal.h"
 #include "scheduler/core/sched.h"
 
-/* The background scan of all apps: api/problem_list.c. Times are monotonic. */
+/* The background scan of the apps: api/problem_list.c. Times are monotonic. */
 struct problem_scan {
-    size_t next_app; /* position in state.apps; 0: no scan is in progress */
-    uint64_t idx;    /* applied when the last scan started */
-    int64_t started_ms, paused_until_ms;
+    size_t next_app;    /* position in state.apps; 0: no scan is in progress */
+    bool is_full;       /* otherwise it skips the apps that have neither changed nor a problem */
+    struct map changed; /* names of the apps that the log has changed since their last refresh */
+    uint64_t full_idx;  /* applied when the last full scan started */
+    int64_t full_started_ms, full_cost_ns, paused_until_ms;
 };
 
 struct problems {
