@@ -24,6 +24,7 @@ const struct cli_command cli_commands[] = {
     {"ls", "list the running apps and their Compose files", cmd_ls},
     {"env", "store an app's variables in the cluster", cmd_env},
     {"source", "deploy apps from Git repositories", cmd_source},
+    {"promote", "deploy the commit and images of one app to another", cmd_promote},
     {"job", "list scheduled jobs and their runs, or run one now", cmd_job},
     {"canary", "list, promote or abort canary releases", cmd_canary},
     {"snapshot", "take and manage snapshots of an app's data", cmd_snapshot},

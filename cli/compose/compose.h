@@ -62,6 +62,7 @@ struct compose_options {
     enum compose_sops_values sops_values; /* the default can be changed with ORLOP_SOPS_VALUES */
     compose_stored_fn *stored;            /* called at most once; may be NULL */
     void *stored_ctx;
+    const char *commit;     /* for ${ORLOP_COMMIT} and ${ORLOP_COMMIT_SHORT}; may be NULL */
     bool hide_host;         /* ignore `environ`, and let ${PWD} be "." */
     bool stay_in_directory; /* look for the Compose file only in the working directory */
     bool no_interpolate, no_path_resolution, no_env_resolution, no_consistency;

@@ -24,6 +24,13 @@ static bool is_found(struct compose_project *c, const char *full) {
 
 /* ---- environment ---- */
 
+static void add_commit_variables(struct compose_project *c, const char *commit) {
+    enum { SHORT_LEN = 7 };
+    char *short_id = cf_strndup(c, commit, strnlen(commit, SHORT_LEN));
+    cf_put(c, c->environ, "ORLOP_COMMIT", cf_new_str(c, cf_strdup(c, commit), NULL));
+    cf_put(c, c->environ, "ORLOP_COMMIT_SHORT", cf_new_str(c, short_id, NULL));
+}
+
 static void take_environ(struct compose_project *c) {
     c->environ = cf_new(c, CF_MAP, NULL);
     for (char *const *e = c->options->environ; !c->options->hide_host && e && *e; e++) {
@@ -33,6 +40,7 @@ static void take_environ(struct compose_project *c) {
         cf_put(c, c->environ, cf_strndup(c, *e, (size_t) (eq - *e)),
                cf_new_str(c, cf_strdup(c, eq + 1), NULL));
     }
+    if (c->options->commit) add_commit_variables(c, c->options->commit);
     if (c->options->hide_host) {
         struct cf_node *defaults = cf_new(c, CF_MAP, NULL);
         cf_put(c, defaults, "PWD", cf_new_str(c, ".", NULL));

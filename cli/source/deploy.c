@@ -16,7 +16,9 @@
 #include "cli/compose/pre_start.h"
 #include "cli/core/project.h"
 #include "cli/images/image_pull.h"
+#include "cli/operations/up/app_changes.h"
 #include "cli/operations/up/up.h"
+#include "promoted_images.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/validate/source_settings.h"
@@ -109,7 +111,8 @@ static int get_images(const struct pipeline_run *run, const struct app_images *h
                       struct arena *a) {
     const int r = app_images_pull_or_build(how, app, a);
     run->outcome->outage = r && image_pull_has_met_outage();
-    const bool may_wait = run->job->settings->image_wait_seconds && !run->outcome->outage;
+    const bool may_wait =
+        run->job->settings->image_wait_seconds && !run->job->promotion && !run->outcome->outage;
     if (!may_wait || (r && r != EXIT_MANIFEST)) return r;
 
     const int checked = ci_images_check(how->client, how->project, app, run->commit->id,
@@ -120,7 +123,8 @@ static int get_images(const struct pipeline_run *run, const struct app_images *h
 static int deploy_project(struct cli *cli, const struct pipeline_run *run,
                           struct compose_project *p) {
     static const struct strv all = {0};
-    const bool builds = run->job->settings->allow_build;
+    const Orlop__Promotion *promotion = run->job->promotion;
+    const bool builds = run->job->settings->allow_build && !promotion;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     auto_client struct client *c = NULL;
     auto_strv struct strv keep = {0};
@@ -129,7 +133,9 @@ static int deploy_project(struct cli *cli, const struct pipeline_run *run,
     compose_print_issues(p, stderr);
     ensure(compose_inactive(p, &keep) == 0);
     if (!r) r = check_no_unset_variables(p);
-    if (!r) r = check_builds_allowed(run->job->settings, p, app);
+    if (!r)
+        r = promotion ? promoted_images_pin(promotion, p, app)
+                      : check_builds_allowed(run->job->settings, p, app);
     if (!r) r = client_open(cli, &c);
     struct up up = {.remove_orphans = true,
                     .images = {.cli = cli,
@@ -138,13 +144,17 @@ static int deploy_project(struct cli *cli, const struct pipeline_run *run,
                                .only = &all,
                                .build = builds,
                                .no_build = !builds,
-                               .pull_built = !builds}};
+                               .pull_built = !builds,
+                               .keep_pinned = promotion != NULL,
+                               .dry_run = run->job->dry_run}};
     if (!r) r = check_app_keeps_variables(c, app, &up.busy);
     if (!r) r = get_images(run, &up.images, app, &a);
     if (r) {
         run->outcome->temporary = r == EXIT_NOT_RUNNING || up.busy;
         return r;
     }
+    if (run->job->dry_run)
+        promoted_images_print_changes(app_changes_try_accepted(c, app->name, &a), app);
     r = up_write(c, &up, &(struct args){0}, app, &all, &keep, &a);
     *run->outcome = (struct outcome){.revision = up.revision,
                                      .changed = up.changed,
@@ -177,6 +187,7 @@ static int load_and_deploy_checkout(void *ctx) {
         .sops_values = source_reads_sops_literally(m) ? COMPOSE_SOPS_LITERAL : COMPOSE_SOPS_COMPOSE,
         .stored = variables_of_job,
         .stored_ctx = ctx,
+        .commit = run->commit->id,
         .hide_host = true,
         .stay_in_directory = true};
     int r = project_load(&cli, &options, &p);

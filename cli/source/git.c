@@ -203,7 +203,7 @@ int git_check_out(struct source_worker *w, Orlop__Commit *ret, struct err *err) 
     if (source_is_commit_id(id)) ret->id = id;
     ret->author = take_line(&output);
     ret->subject = take_line(&output);
-    ret->ref = job->settings->ref;
+    if (!job->promotion) ret->ref = job->settings->ref;
     if (r == -ENOSPC)
         return err_say(
             err, -EFBIG,

@@ -119,6 +119,10 @@ static int deploy(struct source_worker *w, Orlop__SourceResult *result, struct e
     if (r < 0) str_make_printable(run->error = need(arena_strdup(&w->arena, err->text)), "");
     run->log = redacted_log(w);
     run->variables_idx = w->job->variables ? w->job->variables->changed_idx : 0;
+    if (w->job->promotion) {
+        run->promoted_from = w->job->promotion->from_app;
+        run->promoted_revision = w->job->promotion->from_revision;
+    }
     result->run = run;
     result->outage = r == -EREMOTEIO;
     result->awaits_image = r == -EINPROGRESS;

@@ -133,6 +133,7 @@ static const struct gate {
                           .schedulers = RULES_OWN_ROUTES,
                           .nodes = RULES_OWN_ROUTES},
     [GATED_IMAGE_WAIT] = {.name = "--wait-for-images", .schedulers = RULES_IMAGE_WAIT},
+    [GATED_PROMOTION] = {.name = "promotions", .schedulers = RULES_PROMOTION},
 };
 
 uint32_t gated_scheduler_version(enum gated_setting setting) {

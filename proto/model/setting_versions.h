@@ -44,6 +44,7 @@ enum gated_setting {
     GATED_COMMIT_STATUS,
     GATED_OWN_ROUTES,
     GATED_IMAGE_WAIT,
+    GATED_PROMOTION,
     GATED__COUNT,
 };
 

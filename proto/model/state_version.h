@@ -96,6 +96,7 @@ enum {
     RULES_COMMIT_STATUS = 10,  /* SourceSettings.status_provider and its token */
     RULES_OWN_ROUTES = 10,     /* Routing.api_host and webhook_host */
     RULES_IMAGE_WAIT = 10,     /* SourceSettings.image_wait_seconds */
+    RULES_PROMOTION = 10,      /* SourcePromoteRequest and SourceSettings.promote_only */
     RULES_VARIABLES = 10,      /* VariableChangeRequest */
     RULES_SOPS_SETTINGS = 10,  /* SourceSettings.sops_values and SourceKeyChangeRequest */
     RULES_ZERO_OOM_SCORE = 10, /* Service.oom_score_adj_is_zero, not part of a service's hash */

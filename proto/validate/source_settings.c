@@ -106,6 +106,9 @@ int source_settings_check(const Orlop__SourceSettings *m,
         return err_say(why, -EINVAL,
                        "a source either builds its images (--allow-build) or waits for them "
                        "(--wait-for-images)");
+    if (m->promote_only && (m->allow_build || m->image_wait_seconds))
+        return err_say(why, -EINVAL,
+                       "a source with --promote-only neither builds images nor waits for them");
     if (m->max_bytes && (m->max_bytes < 1 << 20 || m->max_bytes > UINT64_C(64) << 30))
         return err_say(why, -EINVAL, "the size limit is between 1 MiB and 64 GiB");
     if (*m->sops_values && !str_eq(m->sops_values, SOURCE_SOPS_COMPOSE) &&

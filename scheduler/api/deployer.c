@@ -24,6 +24,7 @@ struct deployer {
     char *name;
     const struct app *app; /* NULL: it does not exist */
     unsigned rights;
+    bool may_use_any_image;
     struct arena *arena;
     struct err *why;
 };
@@ -77,8 +78,7 @@ static int keep_project_directory(const struct deployer *d, const Orlop__App *ap
 
 static int check_images(const struct deployer *d, const Orlop__App *app, const struct strv *only) {
     int r = 0;
-    /* A build runs as root, so it could read any image. */
-    if (d->rights & DEPLOYER_BUILDS) return 0;
+    if (d->may_use_any_image) return 0;
     for (size_t i = 0; i < app->n_services; i++) {
         Orlop__App one = *app;
         one.services = &app->services[i];
@@ -145,8 +145,10 @@ static int restrict_run_request(const struct deployer *d, void *req) {
 
 static int restrict_dry_run_request(const struct deployer *d, void *req) {
     const Orlop__DryRunRequest *r = req;
+    struct deployer planner = *d;
+    planner.may_use_any_image |= (d->rights & DEPLOYER_PLANS) != 0;
     int e = r->remove ? deployer_check_method(ORLOP__METHOD__APP_REMOVE, 0, d->why) : 0;
-    if (!e && r->apply) e = restrict_apply_request(d, r->apply);
+    if (!e && r->apply) e = restrict_apply_request(&planner, r->apply);
     if (!e && r->scale) e = restrict_app(d, &r->scale->app);
     if (!e && r->rollback) e = restrict_app(d, &r->rollback->app);
     return !e && r->life ? restrict_app(d, &r->life->app) : e;
@@ -266,6 +268,8 @@ int deployer_restrict_request(const struct state *s, const struct scope *q, Prot
                                .name = arena_strdup(a, q->deploy_app),
                                .app = state_app(s, q->deploy_app),
                                .rights = q->source_rights,
+                               /* A build runs as root, so it could read any image. */
+                               .may_use_any_image = q->source_rights & DEPLOYER_BUILDS,
                                .arena = a,
                                .why = why};
     const struct deployer_method *m = find_method(q->method);

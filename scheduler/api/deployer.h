@@ -12,6 +12,7 @@ enum {
     DEPLOYER_SOURCE = 1 << 0,
     DEPLOYER_BUILDS = 1 << 1,
     DEPLOYER_APPROVED = 1 << 2, /* an administrator has approved the commit */
+    DEPLOYER_PLANS = 1 << 3,    /* the dry run of a promotion, whose images are not stored yet */
 };
 
 static inline unsigned deployer_source_rights(const struct bus_peer *p) {

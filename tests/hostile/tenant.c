@@ -332,6 +332,8 @@ static const struct row {
     ROW_OF(SOURCE_METHOD, SOURCE_SYNC, source_sync_request),
     ROW_OF(SOURCE_METHOD, SOURCE_KEY, source_key_request),
     ROW_OF(SOURCE_METHOD, SOURCE_KEY_CHANGE, source_key_change_request),
+    ROW_OF(SOURCE_METHOD, SOURCE_PROMOTE, source_promote_request),
+    ROW_OF(SOURCE_METHOD, SOURCE_PROMOTE_PLAN, source_promote_request),
     ROW_OF(SOURCE_METHOD, SOURCE_HOOK, source_hook_request),
     ROW_OF(TEAM_METHOD, USER_LIST, empty),
     ROW_OF(TEAM_METHOD, USER_REVOKE, user_revoke_request),

@@ -70,9 +70,17 @@ static int report_failure(Orlop__SourceInfo *m) {
     return EXIT_FAILED;
 }
 
-static int report_sync(Orlop__SourceInfo *m) {
+static bool awaits_promotion(const Orlop__SourceInfo *m) {
+    return m->settings && m->settings->promote_only && str_eq(m->state, "waiting");
+}
+
+int source_report_sync(Orlop__SourceInfo *m) {
     const char *app = render_printable(m->app);
     const Orlop__SourceRun *last = m->last;
+    if (awaits_promotion(m)) {
+        printf("%s: nothing is deployed until 'orlop promote FROM %s'\n", app, app);
+        return EXIT_OK;
+    }
     if (str_eq(m->state, "failed") || !last || !last->commit) return report_failure(m);
     const char *id = render_printable(last->commit->id);
     const bool rejected = str_eq(m->state, "rejected");
@@ -108,11 +116,17 @@ int source_sync_and_report(struct client *c, const Orlop__SourceSyncRequest *q) 
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__SourceInfo *response;
     const int r = client_call(c, ORLOP__SOURCE_METHOD__SOURCE_SYNC, q, &a, &response);
-    return r ? r : report_sync(response);
+    return r ? r : source_report_sync(response);
 }
 
-/* Follows the rollout of the commit that M reports, as `up --wait` does. */
-static int wait_for_release(struct client *c, Orlop__SourceInfo *m, uint32_t timeout_s) {
+int source_wait_for_release(struct client *c, Orlop__SourceInfo *m, uint32_t timeout_s,
+                            int64_t start_ms) {
+    const int64_t left_s = timeout_s - (clock_mono_ms() - start_ms) / 1000;
+    if (timeout_s) timeout_s = left_s > 1 ? (uint32_t) left_s : 1; /* 0 would mean no limit */
+    fflush(stdout);
+    if (awaits_promotion(m))
+        return cli_fail(EXIT_DEPLOYMENT, "%s has no commit to wait for", m->app);
+
     const char *id = m->last->commit->id;
     if (str_eq(m->state, "changed"))
         return cli_fail(EXIT_DEPLOYMENT, "%s is not as commit %.7s defines it: %s", m->app, id,
@@ -136,14 +150,8 @@ static int sync_and_wait(struct client *c, const Orlop__SourceSyncRequest *q) {
     Orlop__SourceInfo *response;
     const int64_t start_ms = clock_mono_ms();
     int r = client_call(c, ORLOP__SOURCE_METHOD__SOURCE_SYNC, q, &a, &response);
-    if (!r) r = report_sync(response);
-    if (r) return r;
-    fflush(stdout);
-
-    /* The timeout covers both steps. 0 would mean that there is none. */
-    const int64_t left_s = q->timeout_seconds - (clock_mono_ms() - start_ms) / 1000;
-    const uint32_t timeout_s = left_s > 1 ? (uint32_t) left_s : 1;
-    return wait_for_release(c, response, q->timeout_seconds ? timeout_s : 0);
+    if (!r) r = source_report_sync(response);
+    return r ? r : source_wait_for_release(c, response, q->timeout_seconds, start_ms);
 }
 
 static int source_sync(struct cli *cli, int argc, char **argv) {

@@ -137,6 +137,7 @@ static int add_source_and_sync(struct cli *cli, Orlop__SourceAddRequest *q, bool
     if (!r && source_reports_statuses(q->settings))
         r = client_require_feature(c, GATED_COMMIT_STATUS);
     if (!r && q->settings->image_wait_seconds) r = client_require_feature(c, GATED_IMAGE_WAIT);
+    if (!r && q->settings->promote_only) r = client_require_feature(c, GATED_PROMOTION);
     if (!r && variables.n_set) r = store_variables(c, q, &variables, &is_outdated);
     if (!r) r = client_write(c, ORLOP__SOURCE_METHOD__SOURCE_ADD, q);
     if (r) return r;
@@ -159,7 +160,7 @@ int source_add(struct cli *cli, int argc, char **argv) {
     const char *key = NULL, *token = NULL, *hosts = NULL, *ca = NULL, *size = NULL;
     const char *status_token = NULL;
     uint32_t timeout_s = 0;
-    bool allow_build = false, replace = false, detach = false;
+    bool allow_build = false, promote_only = false, replace = false, detach = false;
     auto_strv struct strv files = {0}, profiles = {0}, registries = {0};
     auto_args struct args args = {0};
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
@@ -192,6 +193,8 @@ int source_add(struct cli *cli, int argc, char **argv) {
          "build images; they run as root, so push access becomes root access to the cluster"},
         {0, "wait-for-images", "TIME", OPT_SECONDS, &m.image_wait_seconds,
          "wait this long for CI to push each commit's images"},
+        {0, "promote-only", NULL, OPT_FLAG, &promote_only,
+         "deploy only what 'orlop promote' gives the app"},
         {0, "max-size", "SIZE", OPT_TEXT, &size,
          "memory for the download and checkout (default 512m)"},
         {0, "replace", NULL, OPT_FLAG, &replace, "replace all settings of the app's source"},
@@ -208,6 +211,7 @@ int source_add(struct cli *cli, int argc, char **argv) {
     m.files = files.v, m.n_files = files.n;
     m.profiles = profiles.v, m.n_profiles = profiles.n;
     m.allow_build = allow_build;
+    m.promote_only = promote_only;
     q.settings = &m;
     q.credentials = &secrets;
     q.replace = replace;

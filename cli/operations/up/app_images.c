@@ -160,6 +160,7 @@ int app_images_pull_or_build(const struct app_images *how, Orlop__App *app, stru
                                       .build = how->build,
                                       .no_build = how->no_build,
                                       .pull_built = how->pull_built},
+                            .keep_pinned = how->keep_pinned,
                             .dry_run = how->dry_run};
     for (enum pipeline_step step; !r && (step = pipeline_next(&line)) != PIPELINE_DONE;)
         r = perform_pipeline_step(&p, &line, step);

@@ -14,6 +14,7 @@ struct app_images {
     const struct strv *only; /* services; empty: all */
     bool build, no_build;    /* --build, --no-build */
     bool pull_built;         /* as in pull_flags */
+    bool keep_pinned;        /* as in struct pipeline */
     bool dry_run;            /* only say what would be built and pulled */
     bool quiet;
     const char *origin; /* in errors, instead of the file and key that name an image; may be NULL */

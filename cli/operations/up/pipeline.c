@@ -330,6 +330,8 @@ static bool start_resolving_image(struct pipeline *p) {
     if (p->use == p->n_uses)
         return set_next_stage(p, p->incomplete ? finish : inspect_next_service);
     struct image_use *u = &p->uses[p->use];
+    if (p->keep_pinned && **u->digest) return next_image(p);
+
     const struct image_use *shared = find_earlier_use_of_image(p, u);
     unsigned exact = SOURCE_PRESENT | (p->offline ? 0 : SOURCE_FRESH);
     p->provisional = p->dry_run && !shared && !(u->sources & exact) && !strchr(u->image, '@');

@@ -28,6 +28,7 @@ struct pipeline {
     struct arena *arena;
     const struct strv *only; /* services; NULL or empty: all */
     struct pull_flags flags;
+    bool keep_pinned; /* an image that already has its digest is not looked up */
     bool dry_run;
     bool offline; /* a dry run that contacts no registry */
 

@@ -18,7 +18,7 @@ enum { VALUE_MAX = 100, ITEMS_MAX = 4 };
 
 static const char recorded[] =
     " accept action address all allow_build app approve backup code compare config content create "
-    "code_only dry_run force id lost redeploy ref settings silence "
+    "code_only dry_run force from_app id lost redeploy ref settings silence "
     "mode name names network networks node only path privileged registry remove replicas role "
     "service services set signal slot snapshot subject task to undo verb vips volumes wanted "
     "webhook write ";

@@ -28,10 +28,20 @@ static bool is_used_by_others(const struct state *s, const char *app, const char
     return false;
 }
 
+/* Only an administrator can promote. */
+static bool was_promoted_to(const struct state *s, const char *app, const char *digest) {
+    const Orlop__StoredSource *source = map_get(&s->sources, app);
+    const Orlop__Promotion *p = source ? source->promotion : NULL;
+    for (size_t i = 0; p && i < p->n_images; i++)
+        if (str_eq(p->images[i]->digest, digest)) return true;
+    return false;
+}
+
 static bool deployer_may_run_image(const struct state *s, const char *app, const char *digest) {
     const Orlop__ImageName *m;
     bool local = false;
     if (image_is_in_app_history(state_app(s, app), digest)) return true;
+    if (was_promoted_to(s, app, digest)) return true;
     for (size_t i = 0; (m = images_next(s, &i));) {
         if (!str_eq(m->digest, digest) || m->origin != ORLOP__IMAGE_ORIGIN__IMAGE_FILE) continue;
         const char *tag = strrchr(m->name, ':');

@@ -90,6 +90,9 @@ static void source_sync(struct sched *s, struct bus_stream *stream, const Protob
     if (m->paused)
         bus_fail(stream, -EBUSY, "the source of %s is paused; run `orlop source resume %s`", r->app,
                  r->app);
+    else if ((r->redeploy || *r->approve) && m->settings->promote_only && !m->promotion)
+        bus_fail(stream, -ESTALE, "nothing was promoted to %s yet; run `orlop promote FROM %s`",
+                 r->app, r->app);
     else if (*r->approve && !source_is_commit_id(r->approve))
         bus_fail(stream, -EINVAL, "approve a commit by its full ID, as `git rev-parse` prints it");
     else
@@ -257,6 +260,7 @@ static void tick_sources(struct sched *s, bool may_plan) {
 
 static void stop_sources(struct sched *s) {
     poller_stop(s);
+    promotion_stop(s);
     status_reporter_stop(&sources_data_of(s)->reporter);
 }
 
@@ -266,6 +270,8 @@ static const struct method_binding methods[] = {
     {ORLOP__SOURCE_METHOD__SOURCE_LIST, .handler = source_list},
     {ORLOP__SOURCE_METHOD__SOURCE_LOGS, .handler = source_logs},
     {ORLOP__SOURCE_METHOD__SOURCE_SYNC, .handler = source_sync},
+    {ORLOP__SOURCE_METHOD__SOURCE_PROMOTE, .handler = promotion_handle_request},
+    {ORLOP__SOURCE_METHOD__SOURCE_PROMOTE_PLAN, .handler = promotion_handle_plan_request},
     {ORLOP__SOURCE_METHOD__SOURCE_KEY, .handler = handle_source_key},
     {ORLOP__SOURCE_METHOD__SOURCE_KEY_CHANGE, .handler = change_age_key},
     {ORLOP__SOURCE_METHOD__SOURCE_HOOK, .handler = handle_source_webhook},

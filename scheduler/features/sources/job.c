@@ -48,8 +48,21 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *stream,
     else if (method == ORLOP__METHOD__FOR_BEARER || !method_lookup(method) ||
              method_lookup(method)->need == NEED_NOTHING)
         bus_fail(stream, -EPERM, "a source cannot call this method");
+    else if (j->peer.id & DEPLOYER_PLANS && method == ORLOP__METHOD__APP_APPLY)
+        bus_fail(stream, -EPERM, "a dry run cannot deploy");
     else
         api_conn_ops.request(j->sched, c, stream, method, body, len);
+}
+
+static unsigned worker_rights(const struct source_job_options *o) {
+    const bool builds = o->source->settings->allow_build && !o->promotion;
+    const bool is_approved = *o->approved || (o->promotion && o->promotion->approved);
+    return DEPLOYER_SOURCE | (builds ? DEPLOYER_BUILDS : 0U) |
+           (is_approved ? DEPLOYER_APPROVED : 0U) | (o->dry_run ? DEPLOYER_PLANS : 0U);
+}
+
+static const char *socket_suffix(const struct source_job_options *o) {
+    return o->dry_run ? "plan" : "sock";
 }
 
 /* The socket is addressed through its directory, whose path may not fit sun_path. */
@@ -60,15 +73,14 @@ static int listen_for_worker(struct source_job *j, const struct source_job_optio
     char url[160];
     j->directory = open(directory, OS_OPEN_HANDLE | O_DIRECTORY | O_CLOEXEC);
     if (j->directory < 0) return err_set(err, -errno, "cannot open %s", directory);
-    j->peer =
-        (struct bus_peer){.uid = (uid_t) -1,
-                          .role = ROLE_DEPLOYER,
-                          .bears = true,
-                          .name = "source",
-                          .id = DEPLOYER_SOURCE | (settings->allow_build ? DEPLOYER_BUILDS : 0) |
-                                (*o->approved ? DEPLOYER_APPROVED : 0)};
+    j->peer = (struct bus_peer){.uid = (uid_t) -1,
+                                .role = ROLE_DEPLOYER,
+                                .bears = true,
+                                .name = "source",
+                                .id = worker_rights(o)};
     snprintf(j->peer.issuer, sizeof j->peer.issuer, "%s", settings->app);
-    snprintf(url, sizeof url, "ipc://" OS_FD_PATH "/%s.sock", j->directory, settings->app);
+    snprintf(url, sizeof url, "ipc://" OS_FD_PATH "/%s.%s", j->directory, settings->app,
+             socket_suffix(o));
     const int r = bus_listen(j->sched->bus, url, &ops, j, &j->listener, err);
     if (r == 0) bus_listener_set_peer(j->listener, &j->peer);
     return r;
@@ -105,7 +117,7 @@ static int start_worker(struct source_job *j, const struct source_job_options *o
     paths_run(&j->sched->paths, "sources", directory);
     int r = fd_mkdirs(AT_FDCWD, paths_run(&j->sched->paths, "sources/root", mount_point), 0700);
     if (r < 0) return err_set(err, r, "cannot create %s", mount_point);
-    auto_free char *socket = mem_printf("%s/%s.sock", directory, app);
+    auto_free char *socket = mem_printf("%s/%s.%s", directory, app, socket_suffix(o));
     m.settings = o->source->settings;
     Orlop__SourceCredentials git = *o->source->credentials;
     git.n_logins = 0;                /* the scheduler adds them to the worker's requests */
@@ -118,6 +130,8 @@ static int start_worker(struct source_job *j, const struct source_job_options *o
         m.full_ref = (char *) (uintptr_t) o->full_ref;
         m.only_commit = (char *) (uintptr_t) o->approved;
         m.sha256 = strlen(o->head) == 64;
+        m.promotion = (void *) (uintptr_t) o->promotion;
+        m.dry_run = o->dry_run;
         m.socket = socket;
         m.age_key = keys.identities;
         m.variables = (void *) (uintptr_t) variables_find(&j->sched->state, app);

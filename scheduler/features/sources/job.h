@@ -9,9 +9,11 @@ struct source_job;
 
 struct source_job_options {
     const Orlop__StoredSource *source;
-    const char *full_ref; /* NULL: a poll */
-    const char *head;     /* what the poll has found */
-    const char *approved; /* the commit that may take any access; "": none */
+    const char *full_ref;              /* NULL: a poll */
+    const char *head;                  /* what the poll has found */
+    const char *approved;              /* the commit that may take any access; "": none */
+    const Orlop__Promotion *promotion; /* NULL: none. FULL_REF and HEAD are its commit */
+    bool dry_run;                      /* it may run beside the source's other job */
     /* Called once, unless the job is cancelled. RESULT is borrowed, and the job is freed. */
     void (*done)(void *ctx, Orlop__SourceResult *result);
     void *ctx;

@@ -66,6 +66,8 @@ struct watch {
     int64_t retry_ms;   /* when such a deployment may be repeated; 0: none is postponed */
     unsigned poll_failures, deploy_failures; /* consecutive ones */
     bool awaits_image;                       /* ERROR names an image that CI has yet to push */
+    bool is_promoted;                        /* HEAD is the commit of the source's promotion */
+    char polled[ID_MAX];                     /* the commit of the ref */
     char head[ID_MAX], full_ref[REF_MAX], error[ERR_TEXT_MAX];
     char app[];
 };
@@ -114,7 +116,11 @@ static const char *state_of_jobs(const struct watch *w, const Orlop__StoredSourc
     if (w && (w->phase == QUEUED || (w->phase == LOGGING && !str_eq(w->head, m->handled))))
         return "deploying";
     if (rejected) return "rejected";
-    return m->n_runs && str_eq(m->runs[0]->commit->id, m->handled) ? NULL : "checking";
+    if (m->n_runs && str_eq(m->runs[0]->commit->id, m->handled)) return NULL;
+    if (!m->settings->promote_only || m->promotion) return "checking";
+
+    *ret_detail = "it deploys only by `orlop promote`";
+    return "waiting";
 }
 
 /* What the owner should know about a commit that serves; "" if there is nothing. */
@@ -137,6 +143,8 @@ static const char *state_of_release(struct sched *s, const struct watch *w,
     const enum commit_release release = commit_release_of(s, m->settings->app, m->runs[0], detail);
     if (release == COMMIT_SERVES && !*detail)
         snprintf(detail, ERR_TEXT_MAX, "%s", note_on_values(&s->state, m));
+    if (release == COMMIT_SERVES && !*detail && *m->runs[0]->promoted_from)
+        snprintf(detail, ERR_TEXT_MAX, "promoted from %s", m->runs[0]->promoted_from);
     const bool knows_head = w && w->checked_ms;
     return release == COMMIT_SERVES && !knows_head ? "checking" : states[release];
 }
@@ -146,6 +154,12 @@ static struct watch *current_watch(const struct sched *s, const Orlop__StoredSou
     return w && w->changed_idx == m->changed_idx && poller_of(s)->started_idx == s->started_idx
                ? w
                : NULL;
+}
+
+char *poller_commit_of_ref(const struct sched *s, const Orlop__StoredSource *m) {
+    struct watch *w = current_watch(s, m);
+    if (w && *w->polled) return w->polled;
+    return m->promotion ? m->promotion->replaces : m->handled;
 }
 
 struct poller_jobs poller_jobs_of(const struct sched *s, const Orlop__StoredSource *m) {
@@ -273,8 +287,8 @@ static bool revision_runs_image(const struct spec *p, const char *digest) {
  * a manual change, which another deployment would undo. */
 static bool has_lost_build(struct sched *s, const Orlop__StoredSource *m) {
     const struct app *a = state_app(&s->state, m->settings->app);
-    if (!a || !m->settings->allow_build || !m->n_runs || !str_eq(m->runs[0]->result, "deployed") ||
-        m->runs[0]->revision != state_revision(a))
+    if (!a || !m->settings->allow_build || m->promotion || !m->n_runs ||
+        !str_eq(m->runs[0]->result, "deployed") || m->runs[0]->revision != state_revision(a))
         return false;
     for (size_t i = 0; i < a->spec->app->n_services; i++) {
         const Orlop__Service *def = a->spec->app->services[i];
@@ -289,7 +303,7 @@ static void queue_deployment_if_needed(struct watch *w) {
     const Orlop__StoredSource *m = sources_find(&w->sched->state, w->app);
     char text[ERR_TEXT_MAX];
     if (*w->wish.approved && !str_eq(w->wish.approved, w->head)) {
-        snprintf(text, sizeof text, "the ref is at commit %s, not at the approved one", w->head);
+        snprintf(text, sizeof text, "the source is at commit %s, not at the approved one", w->head);
         list_each_safe (it, &w->clients) {
             struct sync_client *k = list_entry(it, struct sync_client, link);
             if (k->served) bus_fail(detach_sync_client(k), -ESTALE, "%s", text);
@@ -345,6 +359,21 @@ static void propose_source_progress(struct watch *w, const Orlop__SourceResult *
     if (r < 0) then(w, r, 0);
 }
 
+/* Chooses between the commit that the poll has found and the promoted one. */
+static void choose_head(struct watch *w, const Orlop__StoredSource *m,
+                        const Orlop__SourceResult *poll) {
+    const bool follows_ref = !m->settings->promote_only;
+    w->is_promoted = m->promotion && (!follows_ref || str_eq(poll->commit, m->promotion->replaces));
+    const char *head = w->is_promoted ? m->promotion->commit
+                       : follows_ref  ? poll->commit
+                                      : m->handled;
+
+    if (!str_eq(w->head, head)) forget_deploy_failures(w);
+    snprintf(w->polled, sizeof w->polled, "%s", poll->commit);
+    snprintf(w->head, sizeof w->head, "%s", head);
+    snprintf(w->full_ref, sizeof w->full_ref, "%s", w->is_promoted ? head : poll->full_ref);
+}
+
 static void on_polled(void *ctx, Orlop__SourceResult *result) {
     struct watch *w = ctx;
     w->job = NULL;
@@ -355,11 +384,15 @@ static void on_polled(void *ctx, Orlop__SourceResult *result) {
         fail_poll_cycle(w, result->error);
         return;
     }
+    const Orlop__StoredSource *m = sources_find(&w->sched->state, w->app);
+    if (!m || m->changed_idx != w->changed_idx) {
+        end_poll_cycle(w, false);
+        return;
+    }
+
     w->checked_ms = sched_now_ms(w->sched);
-    if (!str_eq(w->head, result->commit)) forget_deploy_failures(w);
+    choose_head(w, m, result);
     if (!w->failing_ms) *w->error = '\0';
-    snprintf(w->head, sizeof w->head, "%s", result->commit);
-    snprintf(w->full_ref, sizeof w->full_ref, "%s", result->full_ref);
     if (*result->known_hosts)
         propose_source_progress(w, result, on_host_key_logged);
     else
@@ -412,12 +445,15 @@ static void on_deployed(void *ctx, Orlop__SourceResult *result) {
 
 static void start_job(struct watch *w, enum phase phase) {
     struct err err = {0};
-    const struct source_job_options o = {.source = sources_find(&w->sched->state, w->app),
-                                         .full_ref = phase == DEPLOYING ? w->full_ref : NULL,
-                                         .head = w->head,
-                                         .approved = w->wish.approved,
-                                         .done = phase == DEPLOYING ? on_deployed : on_polled,
-                                         .ctx = w};
+    const Orlop__StoredSource *m = sources_find(&w->sched->state, w->app);
+    const struct source_job_options o = {
+        .source = m,
+        .full_ref = phase == DEPLOYING ? w->full_ref : NULL,
+        .head = w->head,
+        .approved = w->wish.approved,
+        .promotion = phase == DEPLOYING && w->is_promoted ? m->promotion : NULL,
+        .done = phase == DEPLOYING ? on_deployed : on_polled,
+        .ctx = w};
     w->phase = phase;
     if (source_job_start(w->sched, &o, &w->job, &err) < 0) fail_poll_cycle(w, err.text);
 }
@@ -485,7 +521,7 @@ static void sync_watches(struct sched *s) {
         m = sources_find(&s->state, app);
         if (!m || m->changed_idx != ((struct watch *) value)->changed_idx)
             drop_watch(map_del(&p->watches, app), -ECANCELED,
-                       "the source was paused, replaced or removed meanwhile");
+                       "the source was paused, changed or removed meanwhile");
     }
     for (size_t i = 0; (m = rows_next(&s->state.sources, &i));) {
         app = m->settings->app;

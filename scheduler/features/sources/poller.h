@@ -23,6 +23,9 @@ void poller_trigger(struct sched *s, const char *app);
 void poller_add_sync_client(struct sched *s, const Orlop__SourceSyncRequest *r,
                             struct bus_stream *stream);
 
+/* The commit at which M's ref was last seen, or "". Borrowed. */
+char *poller_commit_of_ref(const struct sched *s, const Orlop__StoredSource *m);
+
 /* A source's state as far as its polls and deployments decide it. The texts are borrowed. */
 struct poller_jobs {
     const char *state; /* as in SourceInfo; NULL: the release of the last run decides */

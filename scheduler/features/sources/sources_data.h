@@ -4,11 +4,13 @@
 #define ORLOP_SCHEDULER_FEATURES_SOURCES_SOURCES_DATA_H
 
 #include "poller.h"
+#include "promotion.h"
 #include "scheduler/features/descriptors.h"
 #include "status_reporter.h"
 
 struct sources_data {
     struct poller poller;
+    struct promotion_plans plans;
     struct status_reporter reporter;
 };
 

@@ -84,6 +84,7 @@ static int add_source(struct state *s, const Orlop__SourceAddRequest *r, struct 
         m.runs = old->runs;
         m.n_runs = old->n_runs;
         m.paused = old->paused;
+        m.promotion = old->promotion;
         const bool same_values =
             source_reads_sops_literally(old->settings) == source_reads_sops_literally(r->settings);
         if (!rejected && same_values && selects_same_compose_files(old->settings, r->settings))
@@ -118,6 +119,37 @@ static int change_source(struct state *s, const Orlop__SourceChangeRequest *r, s
     return 0;
 }
 
+static bool is_valid_promotion(const Orlop__Promotion *p) {
+    return p && *p->from_app && source_is_commit_id(p->commit);
+}
+
+int sources_check_promotion_target(const struct state *s, const char *app, struct err *why) {
+    const Orlop__StoredSource *m = sources_find(s, app);
+    const int r = gated_check_schedulers(GATED_PROMOTION, s->rules, why);
+    if (r < 0) return r;
+    if (!m)
+        return err_say(why, -ENOENT,
+                       "app %.64s has no source for its Compose file; add one with `orlop source "
+                       "add %.64s URL --promote-only`",
+                       app, app);
+    if (!m->paused) return 0;
+    return err_say(why, -EBUSY, "the source of %s is paused; run `orlop source resume %s`", app,
+                   app);
+}
+
+static int promote(struct state *s, const Orlop__SourcePromoteRequest *r, struct err *why) {
+    static char none[] = "";
+    const int e = sources_check_promotion_target(s, r->app, why);
+    if (e < 0) return e;
+    if (!is_valid_promotion(r->promotion)) return err_say(why, -EINVAL, "invalid promotion");
+
+    Orlop__StoredSource m = *sources_find(s, r->app);
+    m.promotion = r->promotion;
+    m.handled = none; /* the same commit may have other images now */
+    m.changed_idx = s->applied_idx;
+    return put_source(s, &m, why);
+}
+
 /* Removes the logs of M's older runs that exceed its share of SOURCE_LOGS_BYTES. COPIES holds the changed runs. */
 static void drop_excess_logs(const struct state *s, Orlop__StoredSource *m,
                              Orlop__SourceRun copies[static SOURCE_RUNS_MAX]) {
@@ -150,6 +182,7 @@ static int record_progress(struct state *s, const Orlop__SourceProgress *e, stru
         m.runs = runs;
         m.n_runs = 1;
         m.handled = run.commit->id;
+        if (!*run.promoted_from) m.promotion = NULL;
         /* Commits that change nothing must not displace the build logs of the retained revisions. */
         bool has_deployed = !source_run_is_rejected(&run);
         for (size_t i = 0; i < old->n_runs && m.n_runs < SOURCE_RUNS_MAX; i++) {
@@ -174,6 +207,8 @@ static int apply_entry(struct state *s, const Orlop__Entry *e, struct buf *respo
         return record_progress(s, e->source_progress, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_SOURCE_KEY_CHANGE)
         return age_keys_change(s, e->source_key_change, why);
+    if (e->what_case == ORLOP__ENTRY__WHAT_SOURCE_PROMOTE)
+        return promote(s, e->source_promote, why);
     return ENTRY_NOT_HANDLED;
 }
 
@@ -189,6 +224,8 @@ static int admit_write(const struct state *s, Orlop__Entry__WhatCase what, const
         r = gated_check_schedulers(GATED_COMMIT_STATUS, s->rules, why);
     if (!r && add->settings->image_wait_seconds)
         r = gated_check_schedulers(GATED_IMAGE_WAIT, s->rules, why);
+    if (!r && add->settings->promote_only)
+        r = gated_check_schedulers(GATED_PROMOTION, s->rules, why);
     return r < 0 ? r : check_add(s, add, why);
 }
 
@@ -233,7 +270,7 @@ static int save(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
 static bool is_valid_stored_source(const Orlop__StoredSource *m) {
     for (size_t i = 0; i < m->n_runs; i++)
         if (!m->runs[i]->commit) return false;
-    return m->n_runs <= SOURCE_RUNS_MAX &&
+    return m->n_runs <= SOURCE_RUNS_MAX && (!m->promotion || is_valid_promotion(m->promotion)) &&
            source_settings_check(m->settings, m->credentials, NULL) == 0 &&
            source_status_check(m->settings, m->credentials, NULL) == 0;
 }

@@ -19,5 +19,8 @@ static inline const Orlop__StoredSource *sources_find(const struct state *s, con
 }
 
 bool source_run_is_rejected(const Orlop__SourceRun *run);
+/* Can APP get a promotion now? */
+must_use int sources_check_promotion_target(const struct state *s, const char *app,
+                                            struct err *why);
 
 #endif

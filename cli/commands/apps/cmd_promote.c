@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <inttypes.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "cli/client/state_version.h"
+#include "cli/core/args.h"
+#include "cli/output/prompt.h"
+#include "cli/output/render.h"
+#include "proto/base/clock.h"
+#include "proto/validate/source_settings.h"
+#include "source_commands.h"
+
+static const struct usage usage = {
+    .line = "promote [OPTIONS] FROM TO",
+    .summary = "Deploy the commit and images that app FROM has accepted to app TO, with TO's own\n"
+               "variables, routes and data. Nothing is built. TO needs a Git source. Shows the\n"
+               "difference first, and on a terminal asks before it goes on.",
+    .examples = "orlop promote staging shop --dry-run\n"
+                "orlop promote staging shop",
+    .min = 2,
+    .max = 2,
+    .dry_run = true};
+
+static void print_commit(const char *label, Orlop__Commit *m) {
+    printf("%-8s %.7s %s\n", label, render_printable(m->id), render_printable(m->subject));
+}
+
+/* Sets Q->from_revision, so that what is promoted is what the user has seen. */
+static int show_plan(struct client *c, Orlop__SourcePromoteRequest *q) {
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    Orlop__PromotionPlan *plan;
+    const int r = client_call(c, ORLOP__SOURCE_METHOD__SOURCE_PROMOTE_PLAN, q, &a, &plan);
+    if (r) return r;
+
+    q->from_revision = plan->from_revision;
+    printf("Revision %" PRIu64 " of %s, for %s:\n", plan->from_revision, q->from_app, q->app);
+    if (plan->commit) print_commit("Commit:", plan->commit);
+    if (plan->current) print_commit("Now:", plan->current);
+    str_make_printable(plan->changes, "\n\t");
+    fputs(plan->changes, stdout);
+    fflush(stdout);
+    if (!*plan->error) return 0;
+
+    const bool needs_approval = strstr(plan->error, SOURCE_NEEDS_APPROVAL);
+    return cli_fail(EXIT_MANIFEST, "%s would reject this commit, so nothing was promoted%s", q->app,
+                    needs_approval ? "; review it, then repeat with --approve" : "");
+}
+
+static bool is_run_of(const Orlop__SourceRun *run, const Orlop__SourcePromoteRequest *q) {
+    return run && str_eq(run->promoted_from, q->from_app) &&
+           run->promoted_revision == q->from_revision;
+}
+
+/* The source deploys the stored promotion by itself, so this only waits and reports. */
+static int follow_deployment(struct client *c, const Orlop__SourcePromoteRequest *q, bool waits,
+                             uint32_t timeout_s) {
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    Orlop__SourceSyncRequest sync = ORLOP__SOURCE_SYNC_REQUEST__INIT;
+    Orlop__SourceInfo *info;
+    const int64_t start_ms = clock_mono_ms();
+    sync.app = q->app;
+    sync.timeout_seconds = timeout_s;
+    int r = client_call(c, ORLOP__SOURCE_METHOD__SOURCE_SYNC, &sync, &a, &info);
+    if (r) return r;
+
+    if (!str_eq(info->state, "failed") && !is_run_of(info->last, q))
+        return cli_fail(EXIT_DEPLOYMENT,
+                        "commit %.7s has replaced the promotion; see 'orlop source ls'",
+                        render_printable(info->head));
+    info->attempted = true; /* perhaps just before this request */
+    r = source_report_sync(info);
+    return r || !waits ? r : source_wait_for_release(c, info, timeout_s, start_ms);
+}
+
+int cmd_promote(struct cli *cli, int argc, char **argv) {
+    Orlop__SourcePromoteRequest q = ORLOP__SOURCE_PROMOTE_REQUEST__INIT;
+    bool approve = false, yes = false, detach = false;
+    uint32_t timeout_s = 0;
+    const struct opt opts[] = {
+        {0, "approve", NULL, OPT_FLAG, &approve, "give TO all the access that the commit asks for"},
+        {'y', "yes", NULL, OPT_FLAG, &yes, "do not ask for confirmation"},
+        {'d', "detach", NULL, OPT_FLAG, &detach, "wait only until the commit is written"},
+        {0, "wait-timeout", "TIME", OPT_SECONDS, &timeout_s, "maximum time to wait"},
+        {0}};
+    auto_args struct args args = {0};
+    auto_client struct client *c = NULL;
+    int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    q.from_app = args.operands[0];
+    q.app = args.operands[1];
+    q.approve = approve;
+
+    r = source_open_client(cli, &c);
+    if (!r) r = client_require_feature(c, GATED_PROMOTION);
+    if (!r) r = show_plan(c, &q);
+    if (r || cli->dry_run) return r;
+
+    if (!yes && isatty(STDIN_FILENO)) r = prompt_confirm(NULL, NULL, 0);
+    if (!r) r = client_write(c, ORLOP__SOURCE_METHOD__SOURCE_PROMOTE, &q);
+    return r ? r : follow_deployment(c, &q, !detach, timeout_s);
+}
