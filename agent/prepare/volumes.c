@@ -295,11 +295,29 @@ int volumes_list(const char *volumes_dir, const char *of, struct volumes_info **
     return 0;
 }
 
+static bool is_mount_point(const char *path) {
+    struct statx sx;
+    return statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, 0, &sx) == 0 &&
+           sx.stx_attributes & STATX_ATTR_MOUNT_ROOT;
+}
+
+bool volumes_has_own_disk(const char *dir) {
+    char data[VOLUMES_PATH_MAX + 8];
+    snprintf(data, sizeof data, "%s/_data", dir);
+    return is_mount_point(dir) || is_mount_point(data);
+}
+
 static int put_away(const char *volumes_dir, int dir, const char *name, const char *gone,
                     struct err *err) {
     char path[VOLUMES_PATH_MAX];
     struct volume_lock lock;
     snprintf(path, sizeof path, "%s/%s", volumes_dir, name);
+    /* The rename would take the mount along, and its files would be back after the next boot. */
+    if (volumes_has_own_disk(path))
+        return err_say(err, -EBUSY,
+                       "cannot remove volume %.64s: first unmount the disk below %.140s",
+                       tenant_bare(name), path);
+
     int r = volume_lock(&lock, path, err);
     if (r < 0) return r;
     r = renameat(dir, name, dir, gone) < 0 ? -errno : 0;

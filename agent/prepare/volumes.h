@@ -67,4 +67,7 @@ void volumes_infos_free(struct volumes_info *v, size_t n);
 /* The caller must ensure that no task uses the volume. -ENOENT: it does not exist. */
 must_use int volumes_remove(const char *volumes_dir, const char *name, struct err *err);
 
+/* Whether a file system is mounted on the volume directory DIR, or on its `_data`. Such a volume cannot be removed. */
+bool volumes_has_own_disk(const char *dir);
+
 #endif

@@ -4,25 +4,16 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
-#include <sys/stat.h>
 
 #include "agent/prepare/volume_identity.h"
+#include "agent/prepare/volumes.h"
 #include "agent/snapshot/restore_path.h"
 #include "proto/base/fd.h"
 #include "proto/model/tenant.h"
 
-static bool is_mount_point(const char *path) {
-    struct statx sx;
-    return statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, 0, &sx) == 0 &&
-           sx.stx_attributes & STATX_ATTR_MOUNT_ROOT;
-}
-
 static bool has_own_disk(const struct restore_dir *f) {
-    char data[SNAPDIR_PATH_MAX + 8];
-    if (f->what->place->kind != ORLOP__SNAP_PLACE__KIND__VOLUME) return false;
-
-    snprintf(data, sizeof data, "%s/_data", f->present);
-    return is_mount_point(f->present) || is_mount_point(data);
+    return f->what->place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME &&
+           volumes_has_own_disk(f->present);
 }
 
 bool own_disk_is_used(const struct restore_dir *f, const Orlop__NodeSwapRequest *q) {

@@ -163,6 +163,18 @@ own_disk_is_restored() { # MOUNT-POINT
 case_disk_on_the_data_of_one_volume() { own_disk_is_restored "$volumes/shop_data/_data"; }
 case_disk_on_one_volume() { own_disk_is_restored "$volumes/shop_data"; }
 
+case_volume_with_its_own_disk_is_not_removed() {
+    local data=$volumes/shop_data/_data
+    while_off eval "mount -t tmpfs disk $data && echo precious >$data/word"
+    expect_word precious
+    expect_code 0 orlop down
+    expect_output 1 'first unmount the disk' orlop volume rm shop_data
+    expect_code 0 mountpoint -q "$data"
+    expect_code 0 orlop up
+    expect_word precious
+    while_off eval "umount $data && touch $data"
+}
+
 case_down_forgets_a_missing_volume() {
     while_off rm -r "$volumes/shop_data"
     expect_missing
