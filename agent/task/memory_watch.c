@@ -20,6 +20,7 @@ enum {
     SHORT_RESAMPLE_MS = 10000,
     REPORT_SHORT_MS = 60000, /* so that a node at the threshold raises one alert */
     REPORT_KILL_MS = 600000,
+    KILL_NOTICE_POLLS = 3, /* a kill can be noticed this long after its shortage has ended */
 };
 
 struct node_memory {
@@ -32,6 +33,11 @@ struct memory_user {
     uint64_t bytes;
 };
 
+struct shortage {
+    struct node_memory memory;                  /* zeros: it was too brief to be seen */
+    struct memory_user users[MEMORY_USERS_MAX]; /* the largest first */
+};
+
 struct memory_watch {
     struct core *core;
     bool may_lower;
@@ -41,8 +47,8 @@ struct memory_watch {
 
     /* The current or recent shortage. */
     int64_t report_until_ms;
-    struct node_memory worst;                   /* zeros: it was too brief to be seen */
-    struct memory_user users[MEMORY_USERS_MAX]; /* at that time, the largest first */
+    struct shortage latest, at_kill;
+    unsigned polls_since_short;
     char victim[MEMORY_USER_NAME_MAX];
     int64_t victim_until_ms; /* a lasting shortage outlives its kill */
 
@@ -148,12 +154,12 @@ int memory_watch_initial_score(const struct memory_watch *w) {
 
 static void add_if_among_largest(struct memory_watch *w, const char *name, uint64_t bytes) {
     size_t at = MEMORY_USERS_MAX;
-    for (; at > 0 && bytes > w->users[at - 1].bytes; at--)
-        if (at < MEMORY_USERS_MAX) w->users[at] = w->users[at - 1];
+    for (; at > 0 && bytes > w->latest.users[at - 1].bytes; at--)
+        if (at < MEMORY_USERS_MAX) w->latest.users[at] = w->latest.users[at - 1];
     if (at == MEMORY_USERS_MAX) return;
 
-    snprintf(w->users[at].name, sizeof w->users[at].name, "%s", name);
-    w->users[at].bytes = bytes;
+    snprintf(w->latest.users[at].name, sizeof w->latest.users[at].name, "%s", name);
+    w->latest.users[at].bytes = bytes;
 }
 
 static void find_largest_users(struct memory_watch *w) {
@@ -172,7 +178,7 @@ static void find_largest_users(struct memory_watch *w) {
             (void) !map_set(&kib_by_service, name, (void *) (kib + (uintptr_t) (bytes >> 10)));
     }
 
-    memset(w->users, 0, sizeof w->users);
+    memset(w->latest.users, 0, sizeof w->latest.users);
     for (size_t i = 0; map_next(&kib_by_service, &i, &key, &value);)
         add_if_among_largest(w, key, (uint64_t) (uintptr_t) value << 10);
     map_fini(&kib_by_service);
@@ -185,19 +191,23 @@ static void find_largest_users(struct memory_watch *w) {
 static void extend_report(struct memory_watch *w, int64_t duration_ms) {
     const int64_t now_ms = clock_mono_ms();
     if (now_ms >= w->report_until_ms) {
-        w->worst = (struct node_memory){0};
+        w->latest = (struct shortage){0};
         w->victim[0] = 0;
     }
     if (now_ms + duration_ms > w->report_until_ms) w->report_until_ms = now_ms + duration_ms;
 }
 
-/* After a kill, the worst moment has the culprit, which may be the process that is gone. */
-static void record_shortage(struct memory_watch *w) {
-    const bool is_worse = !w->worst.total || w->now.available < w->worst.available;
-    if (*w->victim && !is_worse) return;
+/* The users of an earlier shortage must not be blamed, unless it has hit the same service. */
+static void record_kill(struct memory_watch *w, const struct task *t) {
+    char name[MEMORY_USER_NAME_MAX];
+    extend_report(w, REPORT_KILL_MS);
+    if (w->polls_since_short < KILL_NOTICE_POLLS)
+        w->at_kill = w->latest;
+    else if (!str_eq(w->victim, service_name(t, name)))
+        w->at_kill = (struct shortage){0};
 
-    w->worst = w->now;
-    find_largest_users(w);
+    w->victim_until_ms = w->report_until_ms;
+    service_name(t, w->victim);
 }
 
 void memory_watch_poll(struct memory_watch *w) {
@@ -211,10 +221,14 @@ void memory_watch_poll(struct memory_watch *w) {
     const bool any_protected = update_ranks(w, samples);
     if (any_protected && !w->may_lower && !w->ranks_ordinary) start_ranking_ordinary_containers(w);
 
+    w->polls_since_short = is_short(&w->now) ? 0 : w->polls_since_short + 1;
     if (!is_short(&w->now)) return;
     if (clock_mono_ms() >= w->victim_until_ms) w->victim[0] = 0;
     extend_report(w, REPORT_SHORT_MS);
-    if (samples) record_shortage(w);
+    if (!samples) return;
+
+    w->latest.memory = w->now;
+    find_largest_users(w);
 }
 
 bool memory_watch_explain_kill(struct memory_watch *w, const struct task *t, const char *cgroup) {
@@ -225,28 +239,25 @@ bool memory_watch_explain_kill(struct memory_watch *w, const struct task *t, con
     const bool may_be_a_limit = m.limit == CGROUP_LIMIT_REACHED || (t && t->st && t->st->owner.set);
     const bool was_shortage =
         m.limit != CGROUP_LIMIT_CAUSED_OOM && (!may_be_a_limit || is_short(&w->now));
-    if (!was_shortage || !t || !t->st) return was_shortage;
-
-    extend_report(w, REPORT_KILL_MS);
-    w->victim_until_ms = w->report_until_ms;
-    service_name(t, w->victim);
-    return true;
+    if (was_shortage && t && t->st) record_kill(w, t);
+    return was_shortage;
 }
 
 Orlop__MemoryShortage *memory_watch_report(struct memory_watch *w) {
     Orlop__MemoryShortage *m = &w->message;
+    struct shortage *s = *w->victim ? &w->at_kill : &w->latest;
     if (clock_mono_ms() >= w->report_until_ms) return NULL;
 
     orlop__memory_shortage__init(m);
-    m->total_bytes = w->worst.total;
-    m->available_bytes = w->worst.available;
+    m->total_bytes = s->memory.total;
+    m->available_bytes = s->memory.available;
     m->victim = w->victim;
     m->users = w->message_pointers;
-    for (size_t i = 0; w->worst.total && i < MEMORY_USERS_MAX && w->users[i].bytes; i++) {
+    for (size_t i = 0; s->memory.total && i < MEMORY_USERS_MAX && s->users[i].bytes; i++) {
         Orlop__MemoryUser *user = m->users[m->n_users++] = &w->message_users[i];
         orlop__memory_user__init(user);
-        user->name = w->users[i].name;
-        user->bytes = w->users[i].bytes;
+        user->name = s->users[i].name;
+        user->bytes = s->users[i].bytes;
     }
     return m;
 }

@@ -108,4 +108,11 @@ case_the_database_survives() {
     expect "problems of the database" 0 "$(problem service.oom_killed | grep -c shop-db)"
 }
 
+case_a_second_shortage_has_its_own_culprit() {
+    expect_code 0 orlop rm --stop --force web
+    for _ in 1 2 3 4 5 6 7 8 9; do expect_code 0 allocate modest 15; done
+    eventually 'killed a process of shop/modest; the largest users were shop/modest' allocate_more_and_ask
+}
+allocate_more_and_ask() { allocate modest 3 >/dev/null; problem node.memory_low; }
+
 run_cases "$@"
