@@ -184,6 +184,8 @@ static int run_steps(struct run *x) {
     int r = remove_garbage(x, IMAGE_GARBAGE_EXPIRED, false);
 
     if (is_short_of_space(x))
+        reclaimed->partial_bytes = image_store_remove_partials(x->owner->store);
+    if (is_short_of_space(x))
         reclaimed->build_cache_bytes = trim_build_cache(paths, build_cache_remove);
     if (r >= 0)
         r = evict_while(x, IMAGE_GARBAGE_UNUSED, is_short_or_mostly_used,

@@ -63,8 +63,12 @@ static int prune_images(struct manage_call *c) {
                                   .all = q->all,
                                   .unused_ms = q->unused_ms};
     const int r = image_prune(a->store, &p, &c->removed, &c->call.err);
-    if (r < 0 || !q->until_roomy) return r;
-    return collection_run(&c->collection, a, &p, &c->removed, &c->call.err);
+    if (r < 0) return r;
+    if (q->until_roomy) return collection_run(&c->collection, a, &p, &c->removed, &c->call.err);
+
+    if (!q->filtered && !q->unused_ms)
+        c->removed.freed_bytes += image_store_remove_partials(a->store);
+    return 0;
 }
 
 static int tag_image(struct manage_call *c) {

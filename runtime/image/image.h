@@ -276,6 +276,9 @@ struct image_prune {
 must_use int image_prune(struct image_store *s, const struct image_prune *p,
                          struct image_removed *ret, struct err *err);
 
+/* Deletes what interrupted pulls have downloaded. Returns the freed bytes. */
+uint64_t image_store_remove_partials(struct image_store *s);
+
 /* Returns the bytes to free to get below the disk usage threshold, or 0. */
 uint64_t image_store_bytes_to_free(const struct image_store *s);
 /* The number of entries in the index, of which there may be IMAGE_NAMES_MAX. Does not block. */

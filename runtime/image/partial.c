@@ -12,6 +12,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "runtime/image/digest.h"
+#include "runtime/image/image.h"
 
 enum {
     DAY_S = 86400,
@@ -119,8 +120,21 @@ static bool is_expired(void *ctx, int dir, const char *name) {
            clock_unix_ms() / 1000 - st.st_mtime > (int64_t) IMAGE_PARTS_DAYS * DAY_S;
 }
 
+static bool count_and_remove(void *freed_bytes, int dir, const char *name) {
+    struct stat st;
+    if (fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) == 0 && st.st_nlink == 1)
+        *(uint64_t *) freed_bytes += (uint64_t) st.st_blocks * 512;
+    return true;
+}
+
 void image__partials_remove_expired(struct image_store *s) {
     remove_matching_partials(s, is_expired, NULL);
+}
+
+uint64_t image_store_remove_partials(struct image_store *s) {
+    uint64_t freed_bytes = 0;
+    remove_matching_partials(s, count_and_remove, &freed_bytes);
+    return freed_bytes;
 }
 
 struct leaving {

@@ -191,14 +191,15 @@ int pull__check_space(const struct pull *p, struct err *err) {
     }
     if (fstatvfs(s->tmp, &v) < 0)
         return err_set(err, -errno, "cannot check the image store's free space");
-    uint64_t room = (uint64_t) v.f_bavail * v.f_frsize;
-    room -= room < s->limits.reserve_bytes ? room : s->limits.reserve_bytes;
+    const uint64_t free_bytes = (uint64_t) v.f_bavail * v.f_frsize, keep = s->limits.reserve_bytes;
+    const uint64_t room = free_bytes > keep ? free_bytes - keep : 0;
     if (need <= room) return 0;
     return err_say(err, -ENOSPC,
-                   "its layers need %llu MiB, and the disk of %s has room for %llu; `orlop system "
-                   "df` shows what uses it",
+                   "its layers need %llu MiB, and the disk of %s has room for %llu; %llu MiB are "
+                   "free, and pulls leave %llu; see `orlop system df`",
                    (unsigned long long) (need >> 20) + 1, s->path,
-                   (unsigned long long) (room >> 20));
+                   (unsigned long long) (room >> 20), (unsigned long long) (free_bytes >> 20),
+                   (unsigned long long) (keep >> 20));
 }
 
 int pull__charge_tenant_quota(struct pull *p, uint64_t bytes, struct err *err) {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "kinds.h"
 
-static const char free_disk[] =
-    "find the cause with `orlop system df`, then delete unused images, volumes or snapshots";
+static const char free_disk[] = "find the cause with `orlop system df`, which also names the "
+                                "command that frees each kind of data";
 static const char free_volumes_disk[] =
     "enlarge that disk, or delete data; `orlop system df -v` lists the largest volumes";
 static const char retake_snapshot[] = "fix the cause, and check with `orlop snapshot create APP`; "

@@ -164,7 +164,7 @@ static void print_table(const Orlop__ImageUsageAnswer *m, bool each, uint64_t bu
     } types[] = {{"volumes", "orlop down -v, orlop volume rm"},
                  {"snapshots", "orlop snapshot rm"},
                  {"containers", "orlop down, orlop rm --stop"},
-                 {"logs", "orlop down, orlop rm --stop"},
+                 {"logs", "orlop down"},
                  {"cluster", "-"},
                  {"other", "-"}};
     struct table_out t;

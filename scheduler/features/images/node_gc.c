@@ -84,7 +84,8 @@ static const char *separator(const struct buf *list) {
 }
 
 static void describe_reclaimed(const Orlop__Reclaimed *m, struct buf *b) {
-    if (m->build_cache_bytes) buf_puts(b, "the build cache");
+    if (m->partial_bytes) buf_puts(b, "partial downloads");
+    if (m->build_cache_bytes) buf_printf(b, "%sthe build cache", separator(b));
     if (m->unused_images)
         buf_printf(b, "%s%" PRIu32 " unused image%s", separator(b), m->unused_images,
                    m->unused_images == 1 ? "" : "s");
@@ -101,7 +102,8 @@ static void report_reclaimed(struct sched *s, const char *node, const Orlop__Rec
     describe_reclaimed(m, &list);
     if (list.len) {
         snprintf(text, sizeof text, "freed %" PRIu64 " MiB of disk space: deleted %s",
-                 mib(m->build_cache_bytes + m->image_bytes + m->log_bytes), buf_str(&list));
+                 mib(m->partial_bytes + m->build_cache_bytes + m->image_bytes + m->log_bytes),
+                 buf_str(&list));
         log_info("node.space_freed", "node=%s what=\"%s\"", node, text);
         events_emit(s->events, "node.space_freed", sched_now_ms(s), "", node, text);
         sched__wake_loop(s);

@@ -64,6 +64,19 @@ case_old_releases_give_way_to_a_pull() {
     clean_up shop
 }
 
+case_an_interrupted_pull_gives_its_space_back() {
+    local parts=$disk/images/tmp/parts
+    leave_partial_download() { mkdir -p "$parts" && head -c 20M /dev/zero >"$parts/$(printf '%064d.%016d' 1 1)"; }
+    leave_partial_download
+    expect_output 0 'freed 20(\.0)? ?MiB' orlop image prune --force
+
+    leave_partial_download
+    leave_mib 150
+    eventually 'node.space_freed.*partial downloads' events
+    expect_code 1 test -e "$parts"
+    rm "$disk/filler"
+}
+
 case_a_build_stops_at_the_reserve() {
     mkdir large && printf 'FROM busybox\nRUN while :; do head -c 1m /dev/zero; usleep 5000; done >/dependencies\n' >large/Dockerfile
     echo 'services: {web: {build: .}}' >large/compose.yaml
