@@ -13,7 +13,7 @@ void dry_run_print(const char *kind, const char *name, const char *fmt, ...) {
     vsnprintf(text, sizeof text, fmt, ap);
     va_end(ap);
     str_make_printable(text, "");
-    fprintf(stderr, " DRY-RUN MODE -  %s %s  %s\n", kind, name, text);
+    fprintf(stderr, DRY_RUN_PREFIX "%s %s  %s\n", kind, name, text);
 }
 
 static const char *change_label(Orlop__DryRunChange__What what) {

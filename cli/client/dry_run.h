@@ -5,6 +5,8 @@
 
 #include "client.h"
 
+#define DRY_RUN_PREFIX " DRY-RUN MODE -  "
+
 /* One line on stderr: " DRY-RUN MODE -  Image nginx  Pulled". */
 void dry_run_print(const char *kind, const char *name, const char *fmt, ...) printf_like(3, 4);
 /* Prints one line per container that Q would change. Returns an exit code. */

@@ -62,7 +62,7 @@ void promoted_images_print_changes(const Orlop__App *before, const Orlop__App *a
         const Orlop__Service *s = app->services[i];
         const Orlop__Service *old = before ? revisions_find_service(before, s->name) : NULL;
         if (old && str_eq(old->image_digest, s->image_digest)) continue;
-        fprintf(stderr, "Image of %s: %s %.*s (now %.*s)\n", s->name, s->image, SHOWN,
-                s->image_digest, SHOWN, old ? old->image_digest : "none");
+        fprintf(stderr, "Image of %s: %.*s -> %.*s (%s)\n", s->name, SHOWN,
+                old ? old->image_digest : "none", SHOWN, s->image_digest, s->image);
     }
 }

@@ -63,6 +63,11 @@ static int check_can_deploy(const char *app, const Orlop__SourceInfo *source) {
     if (str_eq(source->state, "paused"))
         return cli_fail(EXIT_FAILED, "the source of %s is paused; omit --deploy, or resume it",
                         app);
+    if (str_eq(source->state, "changed"))
+        return cli_fail(EXIT_FAILED,
+                        "--deploy would deploy the source's commit over a manual change: %s. Omit "
+                        "it; 'orlop source sync %s --redeploy' does that on purpose",
+                        render_printable(source->detail), app);
     return 0;
 }
 
@@ -89,7 +94,11 @@ static int write_change(struct cli *cli, const struct usage *usage, Orlop__Varia
     if (r) return r;
 
     if (deploys) return redeploy_source(c, q->app);
-    if (source)
+    if (source && str_eq(source->state, "changed"))
+        render_message("Saved for the next commit. 'orlop source sync %s --redeploy' would also "
+                       "undo a manual change: %s.",
+                       q->app, render_printable(source->detail));
+    else if (source)
         render_message("Saved for the next commit. To deploy now: orlop source sync %s --redeploy",
                        q->app);
     else

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "cli/client/dry_run.h"
 #include "cli/client/state_version.h"
 #include "cli/core/args.h"
 #include "cli/output/prompt.h"
@@ -23,7 +24,31 @@ static const struct usage usage = {
     .dry_run = true};
 
 static void print_commit(const char *label, Orlop__Commit *m) {
-    printf("%-8s %.7s %s\n", label, render_printable(m->id), render_printable(m->subject));
+    printf("%-9s %.7s %s\n", label, render_printable(m->id), render_printable(m->subject));
+}
+
+/* The dry run's prefix would suggest that nothing is going to be deployed. */
+static void print_changes(char *text) {
+    char *rest = NULL;
+    str_make_printable(text, "\n\t");
+    for (char *line = strtok_r(text, "\n", &rest); line; line = strtok_r(NULL, "\n", &rest))
+        puts(line + (str_starts(line, DRY_RUN_PREFIX) ? strlen(DRY_RUN_PREFIX) : 0));
+    fflush(stdout);
+}
+
+/* Its newest commit may have failed, or the accepted one may no longer serve. */
+static void warn_unless_current(struct client *c, char *app) {
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    Orlop__SourceListRequest q = ORLOP__SOURCE_LIST_REQUEST__INIT;
+    Orlop__SourceList *list;
+    q.app = app;
+    if (client_try(c, ORLOP__SOURCE_METHOD__SOURCE_LIST, &q, &a, &list, NULL) < 0) return;
+
+    Orlop__SourceInfo *m = list->n_sources ? list->sources[0] : NULL;
+    if (m && !str_eq(m->state, "current") && !str_eq(m->state, "checking"))
+        render_message("orlop: warning: the source of %s is in the state '%s'%s%s", app,
+                       render_printable(m->state), *m->detail ? ": " : "",
+                       render_printable(m->detail));
 }
 
 /* Sets Q->from_revision, so that what is promoted is what the user has seen. */
@@ -36,10 +61,9 @@ static int show_plan(struct client *c, Orlop__SourcePromoteRequest *q) {
     q->from_revision = plan->from_revision;
     printf("Revision %" PRIu64 " of %s, for %s:\n", plan->from_revision, q->from_app, q->app);
     if (plan->commit) print_commit("Commit:", plan->commit);
-    if (plan->current) print_commit("Now:", plan->current);
-    str_make_printable(plan->changes, "\n\t");
-    fputs(plan->changes, stdout);
-    fflush(stdout);
+    if (plan->current) print_commit("Replaces:", plan->current);
+    print_changes(plan->changes);
+    warn_unless_current(c, q->from_app);
     if (!*plan->error) return 0;
 
     const bool needs_approval = strstr(plan->error, SOURCE_NEEDS_APPROVAL);

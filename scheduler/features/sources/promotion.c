@@ -7,6 +7,7 @@
 #include "job.h"
 #include "proto/base/mem.h"
 #include "proto/model/revision.h"
+#include "proto/validate/source_settings.h"
 #include "scheduler/api/write.h"
 #include "scheduler/state/release/app_history.h"
 #include "sources_data.h"
@@ -81,7 +82,7 @@ static int find_release_to_promote(const struct state *s, const Orlop__SourcePro
     const struct app *from = state_app(s, r->from_app);
     if (str_eq(r->from_app, r->app))
         return err_say(why, -EINVAL, "an app cannot be promoted to itself");
-    if (!from) return err_say(why, -ENOENT, "no such app: %.64s", r->from_app);
+    if (!from) return err_say(why, -ENOENT, "app %.64s is not deployed", r->from_app);
     if (!(*ret = accepted_revision(from)))
         return err_say(why, -ESTALE, "%s has no accepted release; see `orlop app history %s`",
                        from->name, from->name);
@@ -91,7 +92,8 @@ static int find_release_to_promote(const struct state *s, const Orlop__SourcePro
                        (*ret)->revision);
     if (!(*ret_commit = commit_that_defines(from, *ret)))
         return err_say(why, -ESTALE,
-                       "the accepted release of %s was deployed by hand, not from a commit",
+                       "no commit defines the accepted release of %s, because it was deployed or "
+                       "partly changed by hand; let its source deploy it first",
                        from->name);
     return 0;
 }
@@ -101,7 +103,8 @@ static int make_promotion(struct sched *s, const Orlop__SourcePromoteRequest *r,
                           Orlop__Promotion *ret, const Orlop__Commit **ret_commit,
                           struct err *why) {
     const struct spec *release = NULL;
-    int e = sources_check_promotion_target(&s->state, r->app, why);
+    int e = source_check_app_name(r->app, why);
+    if (e == 0) e = sources_check_promotion_target(&s->state, r->app, why);
     if (e == 0) e = find_release_to_promote(&s->state, r, &release, ret_commit, why);
     if (e < 0) return e;
 

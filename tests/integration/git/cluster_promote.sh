@@ -58,14 +58,14 @@ expect_output 2 'neither builds' add shop --promote-only --allow-build
 expect_output 0 "nothing is deployed until" add shop --promote-only
 expect_match "the state" '^waiting .*orlop promote' "$(state shop)"
 expect_output 1 'nothing was promoted to shop yet' ask source sync shop --redeploy
-expect_output 5 'no such app: nowhere' ask promote nowhere shop
+expect_output 5 'app nowhere is not deployed' ask promote nowhere shop
 expect_output 1 'to itself' ask promote shop shop
 expect_output 3 'GREETING|HOST|NODE' ask promote staging shop
 expect_match "the state after a refusal" '^waiting' "$(state shop)"
 
 echo "== the first promotion"
 expect_code 0 ask -p shop env set HOST=shop.test GREETING=welcome NODE="m$((at % 3 + 1))"
-expect_output 0 "Image of web: staging-web.* \(now none\)" ask promote staging shop --dry-run
+expect_output 0 "Image of web: none -> sha256:.* \(staging-web" ask promote staging shop --dry-run
 expect_absent "apps after a dry run" '^shop' ask app ls
 expect_output 0 "commit ${first:0:7} serves" ask promote staging shop
 eventually '^1 ' page shop
@@ -94,7 +94,8 @@ eventually "^m$builder +down" ask node ls
 while :; do page shop; nap 0.05; done >"$test_dir/responses" 2>&1 &
 client=$!
 expect_output 0 "Commit: +${second:0:7} release 2" ask promote staging shop
-expect_match "the current commit" "Now: +${first:0:7} release 1" "$out"
+expect_match "the current commit" "Replaces: +${first:0:7} release 1" "$out"
+expect_match "the warning" "source of staging is in the state 'rollout-failed'" "$out"
 wait_until 60 grep -q '^2 ' "$test_dir/responses" || fail "production does not serve the new release"
 stop_client
 expect_empty "failed requests" awk '!/^[12] [0-9a-f-]+$/' "$test_dir/responses"
@@ -102,8 +103,13 @@ eventually "^$(page staging)\$" page shop
 eventually "^$(digests staging)\$" digests shop
 expect_output 0 '^orders$' ask -p shop exec -T db cat /data/file
 
+echo "== a change of variables does not undo a rollback"
+expect_code 0 ask -p shop app rollback
+expect_output 1 'over a manual change' ask -p shop env set GREETING=again --deploy
+eventually "^$old_page\$" page shop
+
 echo "== a source that follows a branch keeps a promotion until its next commit"
-git push -q origin "$first:refs/heads/production" || fail "git push"
+expect_code 0 git push origin "$first:refs/heads/production"
 expect_code 0 add shop --replace --ref production --allow-build
 expect_code 0 ask source sync shop --wait
 eventually '^1 ' page shop
@@ -111,6 +117,6 @@ expect_code 0 ask promote staging shop
 expect_output 0 'no new commit' ask source sync shop
 eventually "^$(page staging)\$" page shop
 release 4
-git push -q origin HEAD:production || fail "git push"
+expect_code 0 git push origin HEAD:production
 expect_code 0 ask source sync shop --wait
 eventually '^4 ' page shop
