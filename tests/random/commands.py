@@ -33,5 +33,6 @@ NOT_STEPS = {
     "token rm, ca revoke, user revoke, dashboard": "they change users' access, and the operator uses the nodes' local sockets",
     "context create, context use, context rm, context export, context import": "they configure remote clients",
     "source key": "it only creates or replaces keys, and the app has no encrypted files",
+    "promote": "a run has only one app with a source",
     "webhook add, webhook create, webhook rm, silence add, silence rm": "they change nothing that the app's clients see",
 }
