@@ -50,7 +50,7 @@ add_library(orlop_agent STATIC
   prepare/quota.c prepare/orphans.c prepare/resources.c prepare/tmpfs_quota.c prepare/spec.c prepare/vm_socket.c prepare/volume_identity.c prepare/volume_lock.c prepare/volumes.c)
 set_property(SOURCE session/inventory.c APPEND PROPERTY COMPILE_DEFINITIONS ORLOP_VERSION="${PROJECT_VERSION}")
 target_link_libraries(orlop_agent PUBLIC orlop_agent_core orlop_agent_cdi orlop_agent_dns orlop_agent_env orlop_agent_forward
-  orlop_agent_images orlop_agent_threads orlop_agent_streams orlop_attach orlop_bus orlop_cgroup orlop_identity orlop_image orlop_keeper_client orlop_lane orlop_lease orlop_mount orlop_net
+  orlop_agent_images orlop_agent_threads orlop_agent_streams orlop_attach orlop_bus orlop_cgroup orlop_identity orlop_image orlop_keeper_client orlop_lane orlop_lease orlop_confine_builder orlop_mount orlop_net
   orlop_prepare orlop_renewal orlop_pb_guest orlop_vm_host)
 target_sources(orlop_agent PRIVATE exec/port_forward.c images/builds.c network/egress.c usage/billing.c usage/counters.c usage/history.c
   metrics/metric_store.c traffic/route_history.c)

@@ -54,6 +54,7 @@
 #include "proto/identity/identity.h"
 #include "proto/identity/state_reset.h"
 #include "proto/model/defaults.h"
+#include "runtime/confine/builder.h"
 #include "runtime/container/cgroup.h"
 #include "runtime/linux/reserve.h"
 
@@ -161,6 +162,8 @@ static bool remove_all(struct process *p) {
     if (!p->network_removed && net_teardown(a->net, &err) < 0)
         log_warn("halt.network", "err=\"%s\" next=\"left as it is\"", err.text);
     p->network_removed = true;
+    agent_builds_close(&a->builds);
+    confine_builder_remove_all(a->core.paths.cgroup);
     if (cgroup_remove_parent(a->core.paths.cgroup, &err) < 0) {
         if (++p->removals < HALT_REMOVALS_MAX) return false;
         log_warn("halt.cgroup", "err=\"%s\" next=\"left as it is\"", err.text);

@@ -559,7 +559,7 @@ void requests_open(struct agent *a, struct bus_stream *s, uint32_t method, const
         port_forward_handle_request(&a->core, &a->port_forwards, s, body, len);
         return;
     case ORLOP__BUILD_METHOD__BUILD_RUN:
-        agent_builds_start_builder(&a->builds, s);
+        agent_builds_start_builder(&a->builds, s, body, len);
         return;
     case ORLOP__METHOD__EXEC:
         execs_handle_request(a->execs, s, body, len);

@@ -25,7 +25,7 @@ else()
   # All commands, for `orlop`, the gateway and the unit tests.
   file(GLOB sources CONFIGURE_DEPENDS build/*.c linux/*.c node/*.c node/*/*.c source/*.c)
   add_library(orlop_cli STATIC ${sources})
-  target_link_libraries(orlop_cli PUBLIC orlop_cli_portable PRIVATE orlop_confine_devices)
+  target_link_libraries(orlop_cli PUBLIC orlop_cli_portable PRIVATE orlop_confine_builder orlop_confine_devices orlop_confine_join)
   target_link_libraries(orlop PRIVATE orlop_cli)
 
   add_subdirectory(gateway)

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
+#include <sys/mman.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -17,6 +18,7 @@
 #include "proto/bus/tunnel.h"
 #include "proto/codec/arena.h"
 #include "proto/platform/helper.h"
+#include "proto/platform/sys.h"
 
 enum { REQUEST_BYTES = 64 << 10 };
 
@@ -107,25 +109,30 @@ static void on_tunnel_closed(void *ctx, const struct err *err) {
     free_if_ended(b);
 }
 
-static int spawn_builder(struct paths *p, int channel, pid_t *ret, struct err *err) {
+/* REQUEST becomes its standard input. */
+static int spawn_builder(struct paths *p, int request, int channel, pid_t *ret, struct err *err) {
     char path[PROGRAM_PATH_MAX];
     char *argv[] = {
         (char[]){"orlop"}, (char[]){"build"}, (char[]){"--as-builder"}, p->state, p->run, NULL};
-    const struct program_fd fd = {channel, HELPER_CONTROL};
+    const struct program_fd fds[] = {{request, STDIN_FILENO}, {channel, HELPER_CONTROL}};
     int r = program_find(argv[0], "../../bin", path, err);
     if (r < 0) return r;
-    r = program_spawn(path, argv, &fd, 1, true, ret);
+    r = program_spawn(path, argv, fds, array_len(fds), true, ret);
     return r < 0 ? err_set(err, r, "cannot start %s", path) : 0;
 }
 
 static int start_build(struct agent_builds *all, struct agent_build *b, struct bus_stream *s,
-                       struct err *err) {
+                       const uint8_t *body, size_t len, struct err *err) {
+    auto_fd int request = sys_memfd_create("build", MFD_CLOEXEC);
+    int r = request < 0 ? request : fd_pwrite_all(request, body, len, 0);
+    if (r < 0) return err_set(err, r, "cannot store the request");
+
     int pair[2];
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0)
         return err_set(err, -errno, "cannot create a socket");
     auto_fd int ours = pair[0], theirs = pair[1];
-    int r = listen_to_builders(all, err);
-    if (r == 0) r = spawn_builder(&all->core->paths, theirs, &b->pid, err);
+    r = listen_to_builders(all, err);
+    if (r == 0) r = spawn_builder(&all->core->paths, request, theirs, &b->pid, err);
     if (r < 0) return r;
     r = helper_watch(all->core->loop, b->pid, on_builder_exit, b, &b->process);
     if (r < 0) return err_set(err, r, "cannot watch the builder");
@@ -137,7 +144,8 @@ static int start_build(struct agent_builds *all, struct agent_build *b, struct b
     return 0;
 }
 
-void agent_builds_start_builder(struct agent_builds *all, struct bus_stream *s) {
+void agent_builds_start_builder(struct agent_builds *all, struct bus_stream *s, const uint8_t *body,
+                                size_t len) {
     struct err err = {0};
     size_t i = 0;
     while (i < AGENT_BUILDS_MAX && all->running[i]) i++;
@@ -151,7 +159,7 @@ void agent_builds_start_builder(struct agent_builds *all, struct bus_stream *s) 
         return;
     }
     b->slot = &all->running[i];
-    if (start_build(all, b, s, &err) < 0) bus_fail(s, err.code, "%s", err.text);
+    if (start_build(all, b, s, body, len, &err) < 0) bus_fail(s, err.code, "%s", err.text);
     free_if_ended(b);
 }
 

@@ -19,7 +19,9 @@ struct agent_builds {
     struct agent_build *running[AGENT_BUILDS_MAX];
 };
 
-void agent_builds_start_builder(struct agent_builds *all, struct bus_stream *s);
+/* BODY is the BuildNode of the request. */
+void agent_builds_start_builder(struct agent_builds *all, struct bus_stream *s, const uint8_t *body,
+                                size_t len);
 /* Kills the builders. */
 void agent_builds_close(struct agent_builds *all);
 

@@ -6,6 +6,7 @@
 #include "agent/images/state_usage.h"
 #include "bus.pb-c.h"
 #include "proto/base/mem.h"
+#include "proto/model/built_image.h"
 
 struct manage_call {
     struct images_call call;
@@ -71,9 +72,21 @@ static int prune_images(struct manage_call *c) {
     return 0;
 }
 
+static bool has_name(struct manage_call *c, const char *digest, const char *name) {
+    return image_resolve(c->call.owner->store, name, c->digest, NULL) == 0 &&
+           str_eq(c->digest, digest);
+}
+
 static int tag_image(struct manage_call *c) {
     const Orlop__ImageTagRequest *q = c->request;
     struct image_store *s = c->call.owner->store;
+    /* Tagging it again would make the name a person's, which never expires. */
+    if (q->built && has_name(c, q->name, q->to)) return 0;
+    /* A deployer must not get an image that it has not built. */
+    if (q->built && str_starts(q->to, BUILT_IMAGE_PREFIX))
+        return err_say(&c->call.err, -ENOENT, "the latest build of that name is not %.80s",
+                       q->name);
+
     int r = image_tag(s, q->name, q->to, false, &c->call.err);
     return r < 0 ? r : image_resolve(s, q->to, c->digest, &c->call.err);
 }
@@ -128,6 +141,8 @@ static void send_response(struct images_call *call) {
     struct manage_call *c = container_of(call, struct manage_call, call);
     Orlop__ImageTagAnswer tagged = ORLOP__IMAGE_TAG_ANSWER__INIT;
     tagged.digest = c->digest;
+    if (c->method == ORLOP__METHOD__IMAGE_TAG)
+        tagged.built = ((const Orlop__ImageTagRequest *) c->request)->built;
     if (c->method == ORLOP__METHOD__IMAGE_TAG || c->method == ORLOP__METHOD__IMAGE_NAME)
         bus_respond_pb(call->stream, &tagged.base);
     else if (c->method == ORLOP__METHOD__IMAGE_PRUNE)

@@ -12,6 +12,7 @@
 #include "cli/core/cli.h"
 #include "cli/images/files.h"
 #include "dockerfile.h"
+#include "layer_mask.h"
 #include "proto/base/buf.h"
 #include "proto/base/fd.h"
 #include "proto/base/image_name.h"
@@ -83,6 +84,22 @@ static void prepend_lower_dir(struct buf *lower, const char *id) {
     buf_printf(lower, "l/%s%s%s", link, *rest ? ":" : "", rest);
 }
 
+/* Puts the mask of the layer ID, if it has one, on top of LOWER. PATH is the layer's directory. */
+static int prepend_mask(const struct build_base *b, const char *id, const char *path,
+                        struct buf *lower, struct err *err) {
+    auto_free char *mask = need(mem_printf("%s" LAYER_MASK_SUFFIX, path));
+    if (!lower->len || access(mask, F_OK) < 0) return 0;
+
+    char name[LINK_LEN + 1];
+    auto_free char *mask_id = need(mem_printf("%s" LAYER_MASK_SUFFIX, id));
+    overlay_link_name(mask_id, name);
+    auto_free char *link = need(mem_printf("%s/overlay/l/%s", b->dir, name));
+    if (symlink(mask, link) < 0 && errno != EEXIST)
+        return err_set(err, -errno, "cannot create the symlink %s", link);
+    prepend_lower_dir(lower, mask_id);
+    return 0;
+}
+
 /* Registers IMAGE's layers. RET is the top layer's ID, or "" if a layer is not on this node. */
 static int register_image_layers(struct build_base *b, const Orlop__ImageInfo *image,
                                  char ret[static HEX_LEN + 1], struct err *err) {
@@ -96,7 +113,10 @@ static int register_image_layers(struct build_base *b, const Orlop__ImageInfo *i
         snprintf(path, sizeof path, "%s/layers/%s", b->images, diff + PREFIX_LEN);
         if (access(path, F_OK) < 0) goto out;
         layer_id(parent, diff, id);
-        if (!has_layer(b, id)) {
+        /* overlayfs does not honour an opaque root. */
+        if (layer_mask_has_opaque_root(path)) buf_reset(&lower);
+        r = prepend_mask(b, id, path, &lower, err);
+        if (r == 0 && !has_layer(b, id)) {
             r = write_overlay_layer_entry(b, id, diff, buf_str(&lower), err);
             json_t *layer = need(json_pack("{s:s, s:s, s:s, s:i}", "id", id, "created", LONG_AGO,
                                            "diff-digest", diff, "diff-size", 1));

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "build_internal.h"
+#include "build_limits.h"
 #include "build_net.h"
 #include "build_sandbox.h"
 #include "builder.h"
@@ -34,6 +35,7 @@
 #include "step.h"
 #include "step_history.h"
 #include "step_order.h"
+#include "unprivileged_job.h"
 
 enum { OWN_FAILURE = 125, VERSION_MS = 20000 };
 
@@ -178,13 +180,19 @@ static unsigned read_buildah_version(struct build *b) {
 
 /* ---- base images ---- */
 
-static int list_images(struct build *b) {
+static int request_image_list(struct build *b, Orlop__ImageListAnswer **ret) {
     Orlop__ImageListRequest q = ORLOP__IMAGE_LIST_REQUEST__INIT;
-    Orlop__ImageListAnswer *answer;
     struct err err = {0};
+    if (!b->client) return b->peer->list_images(b->peer->ctx, &b->arena, ret);
     /* client_call() would warn of an "incomplete result" while any node is down. */
-    int r = client_try(b->client, ORLOP__METHOD__IMAGE_LIST, &q, &b->arena, &answer, &err);
-    if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
+    const int r = client_try(b->client, ORLOP__METHOD__IMAGE_LIST, &q, &b->arena, ret, &err);
+    return r < 0 ? cli_fail(cli_exit_of(r), "%s", err.text) : 0;
+}
+
+static int list_images(struct build *b) {
+    Orlop__ImageListAnswer *answer;
+    const int r = request_image_list(b, &answer);
+    if (r) return r;
     build_base_sanitize_image_list(&b->base, answer, &b->arena);
     b->images = answer;
     return 0;
@@ -257,11 +265,17 @@ int build__add_base_image(struct build *b, const char *name) {
 
 /* ---- Buildah ---- */
 
+static const char *network_of_steps(const struct build *b) {
+    const char *network = b->what->network ? b->what->network : "default";
+    /* Without root, the outer sandbox has that network already. */
+    return build_is_unprivileged() && str_eq(network, "default") ? "host" : network;
+}
+
 /* PROGRESS is NULL for a command that runs no steps, and so needs no network. */
 static int run_buildah(struct build *b, const struct strv *args, const struct strv *env,
                        struct build_progress *progress, char error[static BUILD_SANDBOX_LINE_MAX]) {
     struct build_progress none = {0};
-    const char *network = !progress ? "none" : b->what->network ? b->what->network : "default";
+    const char *network = progress ? network_of_steps(b) : "none";
     const struct build_sandbox room = {
         network, b->dir, b->own, b->quiet || !progress, b->piped, progress ? progress : &none};
     struct err err = {0};
@@ -271,6 +285,7 @@ static int run_buildah(struct build *b, const struct strv *args, const struct st
     const int r = build_sandbox_run(&room, b->program, args, env, error);
     if (r != -ENOSPC) return r;
     *b->ret_no_space = true;
+    if (!b->client) b->peer->report_no_space(b->peer->ctx); /* ends this process */
     snprintf(error, BUILD_SANDBOX_LINE_MAX,
              "the build was stopped, because it would leave less than %d MiB of free space on the "
              "disk of %.200s; `orlop system df` shows what uses it",
@@ -343,6 +358,11 @@ static int full_names(const struct build *b, struct strv *ret) {
     return 0;
 }
 
+static int import_result(struct build *b, char *layout, char *name) {
+    if (!b->client) return b->peer->import_image(b->peer->ctx, layout, b->ret_digest);
+    return image_import_built_result(b->client, layout, name, b->ret_digest, b->ret_no_space);
+}
+
 static int export_result(struct build *b, const json_t *image, const struct strv *names) {
     auto_free char *out = need(mem_printf("%s/out", b->dir)), *id = NULL,
                    *to = need(mem_printf("oci:%s/out:r", b->dir));
@@ -366,7 +386,7 @@ static int export_result(struct build *b, const json_t *image, const struct strv
         return cli_fail(EXIT_FAILED, "%s: %s", b->what->image, err.text);
     /* The audit log records the request's name, which replaces those in the archive. */
     char *name = names->n == 1 ? names->v[0] : NULL;
-    return image_import_built_result(b->client, out, name, b->ret_digest, b->ret_no_space);
+    return import_result(b, out, name);
 }
 
 /* Returns an exit code, or -EAGAIN if the translation is outdated. */
@@ -376,7 +396,7 @@ static int reuse_or_build(struct build *b, const struct dockerfile *d, const str
     struct err err = {0};
     if (digest && build_result_reuse(&b->base, digest, layout, names)) {
         if (!b->quiet) fputs("--> Using cache for all steps\n", stderr);
-        return image_import_built_result(b->client, layout, NULL, b->ret_digest, b->ret_no_space);
+        return import_result(b, layout, NULL);
     }
     int r = build__run_dockerfile(b, buf_str(&d->text));
     if (build__found_new_setgid_dirs(b)) return -EAGAIN;
@@ -432,12 +452,15 @@ static int add_context_images(struct build *b) {
 static int run_build(struct build *b, const struct strv *names) {
     struct err err = {0};
     auto_free char *path = build_dockerfile_path(b->what);
+    struct build_limits limits;
     int r = list_images(b);
     if (r) return r;
-    if (open_build_dir(b, &err) < 0 || build__expose_secret_files(b, &err) < 0 ||
-        build_base_open(&b->base, b->images, &err) < 0 || drop_cache_if_layers_lost(b, &err) < 0)
+    /* Each step reads the limits again. */
+    if (build_limits_read(&limits, &err) < 0 || open_build_dir(b, &err) < 0 ||
+        build__expose_secret_files(b, &err) < 0 || build_base_open(&b->base, b->images, &err) < 0 ||
+        drop_cache_if_layers_lost(b, &err) < 0)
         return cli_fail(EXIT_FAILED, "%s: %s", b->what->image, err.text);
-    if (b->peer) r = b->peer->fetch_contexts(b->peer->ctx);
+    if (b->peer) r = b->peer->fetch_contexts(b->peer->contexts_ctx);
     if (!r) r = add_context_images(b);
     if (r) return r;
     if (result_cache_open(b, &err) < 0 || build__prepare_context_views(b, path, &err) < 0)
@@ -493,13 +516,10 @@ static int try_build(struct cli *cli, struct client *c, const struct compose_bui
 int build__build_image(struct cli *cli, struct client *c, const struct compose_build *what,
                        bool quiet, const struct build_peer *peer,
                        char ret_digest[static IMPORT_DIGEST_MAX]) {
-    int r = cli_paths(cli);
-    if (r) return r;
-
     const uint64_t free_before = disk_room_free_bytes(&cli->paths);
     bool no_space = false;
-    r = try_build(cli, c, what, quiet, peer, ret_digest, &no_space);
-    if (!no_space || !disk_room_make(c, &cli->paths, free_before)) return r;
+    int r = try_build(cli, c, what, quiet, peer, ret_digest, &no_space);
+    if (!no_space || !c || !disk_room_make(c, &cli->paths, free_before)) return r;
 
     /* A remote client sends its contexts only once, and their copies were part of the cache. */
     if (peer) return cli_fail(EXIT_FAILED, "the node has now freed disk space; build again");
@@ -517,7 +537,9 @@ bool build_local_possible(void) {
 int build_local(struct cli *cli, struct client *c, const struct compose_build *what, bool quiet,
                 bool print_digest) {
     static char digest[IMPORT_DIGEST_MAX];
-    int r = build__build_image(cli, c, what, quiet, NULL, digest);
+    int r = cli_paths(cli);
+    if (r) return r;
+    r = build__build_image(cli, c, what, quiet, NULL, digest);
     if (r) node_programs_warn_missing(c, "", PROGRAMS_FOR_BUILDS);
     if (!r && print_digest) puts(digest);
     if (!r && !quiet) fprintf(stderr, "%s: built\n", what->image);
@@ -527,6 +549,10 @@ int build_local(struct cli *cli, struct client *c, const struct compose_build *w
 int build_helper_main(struct cli *cli, int argc, char **argv) {
     if (argc > 2 && str_eq(argv[1], BUILD_SANDBOX_FLAG))
         return build_sandbox_main(argc - 2, argv + 2);
+    if (argc > 2 && str_eq(argv[1], BUILD_SANDBOX_OUTER_FLAG))
+        return build_sandbox_outer_main(argc - 2, argv + 2);
+    if (argc == 3 && str_eq(argv[1], UNPRIVILEGED_JOB_FLAG))
+        return unprivileged_job_main(cli, argv[2]);
     if (argc > 2 && str_eq(argv[1], STEP_FLAG)) return step_main(argc - 2, argv + 2);
     if (argc == 4 && str_eq(argv[1], "--as-builder")) return builder_main(cli, argv[2], argv[3]);
     return -1;

@@ -16,8 +16,13 @@
 /* What a builder for a remote client (builder.h) supplies. The callbacks return an exit code, and print any error. */
 struct build_peer {
     int (*fetch_contexts)(void *ctx); /* called while the build cache is locked against removal */
+    void *contexts_ctx;
     /* Makes sure that the base image NAME is in this node's store. */
     int (*fetch_image)(void *ctx, const char *name, struct arena *a, const Orlop__ImageInfo **ret);
+    /* Only for a build without root, which has no connection to the agent. */
+    int (*list_images)(void *ctx, struct arena *a, Orlop__ImageListAnswer **ret);
+    int (*import_image)(void *ctx, char *layout, char *ret_digest);
+    void (*report_no_space)(void *ctx);
     void *ctx;
 };
 
@@ -29,7 +34,7 @@ struct build_view {
 
 struct build {
     struct cli *cli;
-    struct client *client;
+    struct client *client;            /* NULL without root */
     const struct compose_build *what; /* the `build` section */
     bool quiet;
     const struct build_peer *peer; /* NULL: the user is on this node */
@@ -68,7 +73,7 @@ struct build {
     struct strv setgid_paths, plain_paths; /* targets with and without the steps of setgid.h */
 };
 
-/* Returns an exit code, and prints any error. PEER may be NULL. */
+/* Returns an exit code, and prints any error. PEER may be NULL. CLI has its paths. */
 must_use int build__build_image(struct cli *cli, struct client *c, const struct compose_build *what,
                                 bool quiet, const struct build_peer *peer,
                                 char ret_digest[static IMPORT_DIGEST_MAX]);
@@ -81,6 +86,8 @@ must_use int build__run_dockerfile(struct build *b,
 /* Rewrites the secret and SSH key paths in B->what to ones that Buildah accepts. */
 must_use int build__expose_secret_files(struct build *b, struct err *err);
 
+/* Adds the programs, libraries and configuration of the host to the LIST of sandbox_root.h. */
+void build__allow_system_paths(struct buf *list);
 /* Writes the list of host paths that the next Buildah run can access. */
 must_use int build__write_path_allowlist(const struct build *b, struct err *err);
 

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <grp.h>
 #include <poll.h>
 #include <sched.h>
 #include <signal.h>
@@ -25,6 +26,8 @@
 #include "proto/base/mem.h"
 #include "proto/platform/program.h"
 #include "proto/platform/sys.h"
+#include "runtime/confine/join.h"
+#include "runtime/fs/id_map.h"
 #include "sandbox_root.h"
 #include "view.h"
 
@@ -32,36 +35,82 @@
  * forbids moving a process out of its namespace. */
 enum { NAMESPACES = CLONE_NEWNS | CLONE_NEWIPC | CLONE_NEWUTS };
 enum { PIPED_FD = STDERR_FILENO + 1 };
+enum { CONTROL_FD = STDERR_FILENO + 1, USERNS_FD }; /* of the outer sandbox */
+
+struct sandbox {
+    const char *network, *dir, *program;
+    char **argv;
+    const char *cgroup_parent, *cgroup; /* only for the outer sandbox */
+    int (*enter)(const struct sandbox *s, struct err *err);
+    unsigned first_closed_fd;
+};
 
 /* --- in the sandbox --------------------------------------------------------------------------- */
 
-/* Hides the cgroup v2 tree of a hybrid host, because crun fails if it has a controller. */
-static int set_up_mounts(const char *network, const char *dir, struct err *err) {
-    static const char unified[] = "/sys/fs/cgroup/unified";
-    auto_free char *resolver = need(mem_printf("%s/resolv.conf", dir)),
-                   *empty = need(mem_printf("%s/empty", dir)),
-                   *views = need(mem_printf("%s/views", dir));
-    int r = sys_mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL);
+static int mount_proc_and_resolver(const struct sandbox *s, unsigned long propagation) {
+    auto_free char *resolver = need(mem_printf("%s/resolv.conf", s->dir));
+    int r = sys_mount(NULL, "/", NULL, MS_REC | propagation, NULL);
     if (r == 0) r = sys_mount("proc", "/proc", "proc", MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL);
-    if (r == 0 && access(unified, F_OK) == 0)
-        (void) sys_umount2(unified, MNT_DETACH); /* may not be a mount */
-    if (r == 0 && str_eq(network, "default"))
+    if (r == 0 && str_eq(s->network, "default"))
         r = sys_mount(resolver, "/etc/resolv.conf", NULL, MS_BIND, NULL);
-    if (r == 0) r = views_mount(views, err);
-    if (r == 0) r = sandbox_root_enter(dir, err);
-    if (r == 0) r = piped_secret_unpack(PIPED_FD, err);
-    if (r == 0 && chdir(empty) < 0) r = -errno;
-    return r < 0 && err->code == 0 ? err_set(err, r, "cannot set up the build sandbox") : r;
+    return r;
 }
 
-static int enter_root_and_exec_buildah(char **argv) {
+/* Hides the cgroup v2 tree of a hybrid host, because crun fails if it has a controller. */
+static int enter_for_buildah(const struct sandbox *s, struct err *err) {
+    static const char unified[] = "/sys/fs/cgroup/unified";
+    auto_free char *empty = need(mem_printf("%s/empty", s->dir)),
+                   *views = need(mem_printf("%s/views", s->dir));
+    int r = mount_proc_and_resolver(s, MS_PRIVATE);
+    if (r == 0 && access(unified, F_OK) == 0)
+        (void) sys_umount2(unified, MNT_DETACH); /* may not be a mount */
+    if (r == 0) r = views_mount(views, err);
+    if (r == 0) r = sandbox_root_enter(s->dir, true, err);
+    if (r == 0) r = piped_secret_unpack(PIPED_FD, err);
+    return r == 0 && chdir(empty) < 0 ? -errno : r;
+}
+
+/* The node's cgroups would show its containers. crun needs a file system there even if it uses none. */
+static int mount_sys_without_cgroups(void) {
+    const unsigned long flags = MS_RDONLY | MS_NOSUID | MS_NODEV | MS_NOEXEC;
+    const int r = sys_mount("sysfs", "/sys", "sysfs", flags, NULL);
+    return r < 0 ? r : sys_mount("cgroup", "/sys/fs/cgroup", "tmpfs", flags, "mode=755");
+}
+
+/* The user namespace does not own the network, so steps get by sysctl what their capabilities would allow. */
+static int allow_low_ports_and_ping(void) {
+    auto_free char *groups = need(mem_printf("%d %d", USERNS_BASE, USERNS_BASE + USERNS_IDS - 1));
+    const int r = fd_write_file(AT_FDCWD, "/proc/sys/net/ipv4/ip_unprivileged_port_start", "0");
+    return r < 0 ? r : fd_write_file(AT_FDCWD, "/proc/sys/net/ipv4/ping_group_range", groups);
+}
+
+/* Mounts of base images still arrive (shown_images.h). /proc stays unmasked, or the inner sandbox could not mount its own. */
+static int enter_without_root(const struct sandbox *s, struct err *err) {
+    int r = confine_join_cgroup(s->cgroup_parent, s->cgroup, err);
+    if (r == 0) r = mount_proc_and_resolver(s, MS_SLAVE);
+    /* If the node runs out of memory, a build is easier to repeat than anything else. */
+    if (r == 0) r = fd_write_file(AT_FDCWD, "/proc/self/oom_score_adj", "1000");
+    if (r == 0) r = mount_sys_without_cgroups();
+    if (r == 0) r = allow_low_ports_and_ping();
+    if (r == 0) r = sandbox_root_enter(s->dir, false, err);
+    if (r < 0) return r;
+
+    const bool entered = setns(USERNS_FD, CLONE_NEWUSER) == 0 && setgroups(0, NULL) == 0 &&
+                         setresgid(0, 0, 0) == 0 && setresuid(0, 0, 0) == 0;
+    return entered ? 0 : err_set(err, -errno, "cannot enter the build's user namespace");
+}
+
+static int enter_and_exec(const struct sandbox *s) {
     struct err err = {0};
-    if (set_up_mounts(argv[0], argv[1], &err) < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
+    int r = s->enter(s, &err);
+    if (r < 0 && !err.code) (void) err_set(&err, r, "cannot set up the build sandbox");
+    if (r < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
+
     /* An inherited directory descriptor would give access outside the sandbox. */
-    int r = sys_close_range(STDERR_FILENO + 1, ~0U, 0);
+    r = sys_close_range(s->first_closed_fd, ~0U, 0);
     if (r < 0) return cli_fail(EXIT_FAILED, "close descriptors: %s", err_text(r));
-    execv(argv[2], argv + 3);
-    return cli_fail(EXIT_FAILED, "%s: %s", argv[2], err_text(errno));
+    execv(s->program, s->argv);
+    return cli_fail(EXIT_FAILED, "%s: %s", s->program, err_text(errno));
 }
 
 static int exit_code(int status) {
@@ -71,15 +120,15 @@ static int exit_code(int status) {
 /* PID 1 of the sandbox; waits for the network on socket OTHER. slirp4netns keeps the host's root
  * directory, which Buildah could reach through /proc/PID/root, so Buildah gets a nested PID
  * namespace. */
-static int run_sandbox_init(char **argv, int other) {
+static int run_sandbox_init(const struct sandbox *s, int other) {
     char byte;
     (void) prctl(PR_SET_PDEATHSIG, SIGKILL); /* cannot fail for a valid signal */
-    if (unshare(NAMESPACES | (str_eq(argv[0], "host") ? 0 : CLONE_NEWNET)) < 0)
+    if (unshare(NAMESPACES | (str_eq(s->network, "host") ? 0 : CLONE_NEWNET)) < 0)
         return cli_fail(EXIT_FAILED, "cannot create namespaces: %s", err_text(errno));
     if (fd_write_all(other, "+", 1) < 0 || fd_read_full(other, &byte, 1) != 1) return EXIT_FAILED;
     pid_t pid = unshare(CLONE_NEWPID) < 0 ? -1 : fork();
     if (pid < 0) return cli_fail(EXIT_FAILED, "cannot fork: %s", err_text(errno));
-    return pid ? exit_code(program_wait(pid)) : enter_root_and_exec_buildah(argv);
+    return pid ? exit_code(program_wait(pid)) : enter_and_exec(s);
 }
 
 /* --- the supervisor process ------------------------------------------------------------------- */
@@ -100,10 +149,9 @@ static int wait_for_all(pid_t pid) {
 }
 
 /* Children forked after the first join its PID namespace, and are killed when it exits. */
-int build_sandbox_main(int argc, char **argv) {
+static int supervise(const struct sandbox *s) {
     int ends[2];
     char byte;
-    if (argc < 4) return EXIT_USAGE;
     (void) prctl(PR_SET_PDEATHSIG, SIGKILL); /* cannot fail for a valid signal */
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) < 0 || unshare(CLONE_NEWPID) < 0)
         return cli_fail(EXIT_FAILED, "cannot create namespaces: %s", err_text(errno));
@@ -111,16 +159,38 @@ int build_sandbox_main(int argc, char **argv) {
     if (pid < 0) return cli_fail(EXIT_FAILED, "cannot fork: %s", err_text(errno));
     if (pid == 0) {
         (void) close(ends[0]);
-        _exit(run_sandbox_init(argv, ends[1]));
+        _exit(run_sandbox_init(s, ends[1]));
     }
     (void) close(ends[1]);
-    int r =
-        fd_read_full(ends[0], &byte, 1) == 1 ? set_up_network(argv[0], argv[1], pid) : EXIT_FAILED;
+    int r = fd_read_full(ends[0], &byte, 1) == 1 ? set_up_network(s->network, s->dir, pid)
+                                                 : EXIT_FAILED;
     if (r == 0) r = fd_write_all(ends[0], "+", 1);
     (void) close(ends[0]);
     int status = wait_for_all(pid);
     if (r) return r < 0 ? EXIT_FAILED : r;
     return exit_code(status);
+}
+
+int build_sandbox_main(int argc, char **argv) {
+    if (argc < 4) return EXIT_USAGE;
+    return supervise(&(struct sandbox){.network = argv[0],
+                                       .dir = argv[1],
+                                       .program = argv[2],
+                                       .argv = argv + 3,
+                                       .enter = enter_for_buildah,
+                                       .first_closed_fd = STDERR_FILENO + 1});
+}
+
+int build_sandbox_outer_main(int argc, char **argv) {
+    if (argc < 5) return EXIT_USAGE;
+    return supervise(&(struct sandbox){.network = "default",
+                                       .cgroup_parent = argv[0],
+                                       .cgroup = argv[1],
+                                       .dir = argv[2],
+                                       .program = argv[3],
+                                       .argv = argv + 4,
+                                       .enter = enter_without_root,
+                                       .first_closed_fd = CONTROL_FD + 1});
 }
 
 /* --- in the caller ---------------------------------------------------------------------------- */
@@ -255,4 +325,27 @@ int build_sandbox_run(const struct build_sandbox *room, const char *program,
     buf_fini(&h.line);
     buf_fini(&h.shown);
     return is_stopped ? -ENOSPC : r;
+}
+
+int build_sandbox_start_outer(const struct outer_sandbox *how, const char *const argv[], pid_t *ret,
+                              struct err *err) {
+    char self[PROGRAM_PATH_MAX];
+    int r = program_self(self, err);
+    if (r < 0) return r;
+
+    const char *const head[] = {
+        "orlop",  "build", BUILD_SANDBOX_OUTER_FLAG, how->cgroup_parent, how->cgroup,
+        how->dir, self};
+    auto_strv struct strv all = {0};
+    for (size_t i = 0; i < array_len(head); i++) ensure(strv_add(&all, head[i]) == 0);
+    for (size_t i = 0; argv[i]; i++) ensure(strv_add(&all, argv[i]) == 0);
+
+    /* The copies have numbers that no other descriptor is moved to. */
+    auto_fd int control = fcntl(how->control, F_DUPFD_CLOEXEC, USERNS_FD + 1);
+    auto_fd int userns = fcntl(how->userns, F_DUPFD_CLOEXEC, USERNS_FD + 1);
+    const struct program_fd fds[] = {
+        {how->input, STDIN_FILENO}, {control, CONTROL_FD}, {userns, USERNS_FD}};
+    r = control < 0 || userns < 0 ? -errno
+                                  : program_spawn(self, all.v, fds, array_len(fds), false, ret);
+    return r < 0 ? err_set(err, r, "cannot start %s", self) : 0;
 }

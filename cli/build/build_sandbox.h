@@ -7,13 +7,16 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <sys/types.h>
 
 #include "progress.h"
+#include "proto/base/err.h"
 #include "proto/base/str.h"
 
 /* Content of DIR/resolv.conf: the DNS server of slirp4netns. */
 #define BUILD_SANDBOX_RESOLVER "nameserver 10.0.2.3\n"
 #define BUILD_SANDBOX_FLAG "--as-room"
+#define BUILD_SANDBOX_OUTER_FLAG "--as-outer-sandbox"
 
 struct build_sandbox {
     const char *network; /* "default": build_net.h; "host"; "none" */
@@ -33,7 +36,21 @@ must_use int build_sandbox_run(const struct build_sandbox *room, const char *pro
                                const struct strv *args, const struct strv *env,
                                char ret_error[static BUILD_SANDBOX_LINE_MAX]);
 
-/* Entry point of the intermediate process. Returns an exit code. */
+/* A build without root has a second sandbox around its whole process. That one has the default network, and enters a cgroup
+ * and a user namespace. */
+struct outer_sandbox {
+    const char *dir;
+    const char *cgroup_parent, *cgroup;
+    int input, control; /* become descriptors 0 and 3 of the program */
+    int userns;
+};
+
+/* Starts this program with ARGV in the sandbox. The caller reaps *RET. */
+must_use int build_sandbox_start_outer(const struct outer_sandbox *how, const char *const argv[],
+                                       pid_t *ret, struct err *err);
+
+/* Entry points of the intermediate process. They return an exit code. */
 int build_sandbox_main(int argc, char **argv);
+int build_sandbox_outer_main(int argc, char **argv);
 
 #endif

@@ -5,6 +5,8 @@
 #include <string.h>
 
 #include "build_internal.h"
+#include "build_limits.h"
+#include "layer_mask.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/platform/ca_bundle.h"
@@ -24,25 +26,27 @@ static void allow_prefixed_paths(struct buf *list, enum sandbox_root_mode way, c
 
 static void allow_kernel_and_runtime_paths(struct buf *list) {
     sandbox_root_add(list, SANDBOX_ROOT_WRITE, "/proc");
-    allow_prefixed_paths(list, SANDBOX_ROOT_READ, "/proc/",
-                         "acpi bus fs irq scsi sys sysrq-trigger", " ");
     sandbox_root_add(list, SANDBOX_ROOT_READ, "/sys");
-    /* Needed to confine the build steps. */
-    allow_prefixed_paths(list, SANDBOX_ROOT_WRITE, "/sys/", "fs/cgroup kernel/security", " ");
     allow_prefixed_paths(list, SANDBOX_ROOT_FILE, "/dev/", "null zero full random urandom tty shm",
                          " ");
     allow_prefixed_paths(list, SANDBOX_ROOT_FILE, "/", "run run/lock tmp var/lib var/tmp", " ");
 }
 
-static void allow_programs_and_libraries(const struct build *b, struct buf *list) {
+static void adjust_kernel_paths_for_root(struct buf *list) {
+    allow_prefixed_paths(list, SANDBOX_ROOT_READ, "/proc/",
+                         "acpi bus fs irq scsi sys sysrq-trigger", " ");
+    /* Needed to confine the build steps. */
+    allow_prefixed_paths(list, SANDBOX_ROOT_WRITE, "/sys/", "fs/cgroup kernel/security", " ");
+}
+
+static void allow_programs_and_libraries(struct buf *list) {
     static const char *const places[] = {"/", "/usr/", "/usr/local/"};
-    static const char *const called[] = {"crun", "runc", "git"};
+    static const char *const called[] = {"buildah", "crun", "runc", "git"};
     char path[PROGRAM_PATH_MAX];
     struct err err = {0};
     for (size_t i = 0; i < array_len(places); i++)
         allow_prefixed_paths(list, SANDBOX_ROOT_READ, places[i], "bin sbin lib lib64 libexec", " ");
     allow_prefixed_paths(list, SANDBOX_ROOT_READ, "", getenv("LD_LIBRARY_PATH"), ":");
-    sandbox_root_add(list, SANDBOX_ROOT_FILE, b->program);
     if (program_self(path, &err) == 0) {
         sandbox_root_add(list, SANDBOX_ROOT_FILE, path);
         *strrchr(path, '/') = 0;
@@ -86,6 +90,12 @@ static void allow_host_config_files(struct buf *list) {
     allow_prefixed_paths(list, SANDBOX_ROOT_READ, own, of_buildah, " ");
     for (size_t i = 0; i < array_len(variables); i++)
         allow_prefixed_paths(list, SANDBOX_ROOT_READ, "", getenv(variables[i]), ":");
+}
+
+void build__allow_system_paths(struct buf *list) {
+    allow_kernel_and_runtime_paths(list);
+    allow_programs_and_libraries(list);
+    allow_host_config_files(list);
 }
 
 /* FILE is a mounts.conf: "SOURCE:TARGET" lines that Buildah mounts in every step. */
@@ -141,7 +151,9 @@ static void allow_base_image_layers(const struct build_base *base, struct buf *l
         const char *diff = json_string_value(json_object_get(layer, "diff-digest"));
         auto_free char *path =
             need(mem_printf("%s/layers/%s", base->images, diff + strlen("sha256:")));
+        auto_free char *mask = need(mem_printf("%s" LAYER_MASK_SUFFIX, path));
         sandbox_root_add(list, SANDBOX_ROOT_READ, path);
+        sandbox_root_add(list, SANDBOX_ROOT_READ, mask);
     }
 }
 
@@ -161,9 +173,8 @@ int build__write_path_allowlist(const struct build *b, struct err *err) {
     if (r == 0) r = fd_mkdirs(AT_FDCWD, b->run, 0700);
     if (r < 0) return err_set(err, r, "cannot make %s and %s", b->cache, b->run);
     buf_init(&list, SANDBOX_ROOT_LIST_MAX);
-    allow_kernel_and_runtime_paths(&list);
-    allow_programs_and_libraries(b, &list);
-    allow_host_config_files(&list);
+    build__allow_system_paths(&list);
+    if (!build_is_unprivileged()) adjust_kernel_paths_for_root(&list);
     allow_mounts_conf_sources(&list, "/etc/containers/mounts.conf");
     allow_mounts_conf_sources(&list, "/usr/share/containers/mounts.conf");
     if (uses_git_source(b)) allow_git_credentials(&list);

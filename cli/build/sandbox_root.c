@@ -130,7 +130,7 @@ static int change_root(void) {
     return r < 0 ? r : sys_mount(NULL, "/", NULL, MS_PRIVATE, NULL);
 }
 
-int sandbox_root_enter(const char *dir, struct err *err) {
+int sandbox_root_enter(const char *dir, bool masks_proc, struct err *err) {
     auto_free char *path = need(mem_printf("%s/shown", dir)), *list = NULL,
                    *root = need(mem_printf("%s/empty", dir));
     size_t n;
@@ -141,7 +141,7 @@ int sandbox_root_enter(const char *dir, struct err *err) {
     if (r == 0) r = sys_mount(NULL, root, NULL, MS_UNBINDABLE, NULL);
     if (r == 0 && chdir(root) < 0) r = -errno;
     if (r == 0 && bind_mount_host_paths(list, n, err) < 0) return err->code;
-    if (r == 0) r = mask_proc_files();
+    if (r == 0 && masks_proc) r = mask_proc_files();
     if (r == 0) r = change_root();
     return r < 0 ? err_set(err, r, "cannot set up the build sandbox's root") : 0;
 }

@@ -22,6 +22,6 @@ void sandbox_root_add(struct buf *list, enum sandbox_root_mode way, const char *
 must_use int sandbox_root_save(const struct buf *list, const char *dir, struct err *err);
 
 /* Builds the root on DIR/empty and switches to it. Requires a private mount namespace and /proc. */
-must_use int sandbox_root_enter(const char *dir, struct err *err);
+must_use int sandbox_root_enter(const char *dir, bool masks_proc, struct err *err);
 
 #endif

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "build_limits.h"
 #include "cli/core/cli.h"
 #include "cli/images/files.h"
 #include "cli/images/ignore.h"
@@ -25,6 +26,7 @@
 #include "runtime/linux/user.h"
 #include "setgid.h"
 #include "staged_files.h"
+#include "step_limits.h"
 #include "step_seccomp.h"
 #include "step_source.h"
 
@@ -423,7 +425,8 @@ static int prepare_bundle(const char *bundle, struct err *err) {
         fd < 0 || !env ? err_say(err, -EBADMSG, "Buildah's %s/config.json is damaged", bundle) : 0;
     if (r == 0) r = reject_host_mounts_lock_cgroups(bundle, config, err);
     step_seccomp_restrict(json_object_get(json_object_get(config, "linux"), "seccomp"));
-    if (r == 0) r = clear_nodev_on_root(fd, err);
+    if (r == 0) r = step_limits_apply(config, err);
+    if (r == 0 && !build_is_unprivileged()) r = clear_nodev_on_root(fd, err);
     if (r == 0) r = load_command_from_step_file(config, err);
     const json_t *action = json_object_get(config, STEP_INTERNAL);
     if (r == 0 && action) r = run_internal_step(action, bundle, fd, err);
@@ -494,10 +497,13 @@ int step_main(int argc, char **argv) {
         restrict_device_access(argv[argc - 1], &err) < 0)
         return cli_fail(EXIT_FAILED, "%s", err.text);
     if (verb < argc && str_eq(argv[verb], "delete")) remove_mount_points();
-    if (program_in_path("crun", path) < 0 && program_in_path("runc", path) < 0)
-        return cli_fail(EXIT_FAILED, "a build needs crun or runc: install the package crun");
+    /* runc cannot do without a cgroup of its own. */
+    if (program_in_path("crun", path) < 0 &&
+        (build_is_unprivileged() || program_in_path("runc", path) < 0))
+        return cli_fail(EXIT_FAILED, "the build needs crun: install that package");
     struct strv all = {0};
     ensure(strv_add(&all, path) == 0);
+    if (build_is_unprivileged()) ensure(strv_add(&all, "--cgroup-manager=disabled") == 0);
     for (int i = 0; i < argc; i++) ensure(strv_add(&all, argv[i]) == 0);
     execv(path, all.v);
     return cli_fail(EXIT_FAILED, "%s: %s", path, err_text(errno));

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "build_limits.h"
 #include "cli/core/cli.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
@@ -62,6 +63,9 @@ int step_source_overlay(json_t *mount, const char *bundle, const char *cache, bo
         need(json_pack("{s:s, s:s, s:[s+, s+, s+, s, s]}", "type", "overlay", "source", "overlay",
                        "options", "lowerdir=", source, "upperdir=", upper, "workdir=", work,
                        "index=off", read_only ? "ro" : "rw"));
+    if (build_is_unprivileged())
+        ensure(json_array_append_new(json_object_get(overlay, "options"),
+                                     json_string("userxattr")) == 0);
     ensure(json_object_update(mount, overlay) == 0);
     return 0;
 }

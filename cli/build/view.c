@@ -14,6 +14,7 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "build_limits.h"
 #include "cli/core/cli.h"
 #include "cli/images/ignore.h"
 #include "proto/base/fd.h"
@@ -221,9 +222,10 @@ static int mount_source_as_overlay(int source, bool folder, int seen) {
     r = sys_move_mount(tree, "", AT_FDCWD, "below", MOVE_MOUNT_F_EMPTY_PATH);
     /* Without "volatile", the unmount syncs the whole file system. It leaves a marker that prevents the next mount. */
     if (r == 0) r = fd_remove_tree(AT_FDCWD, "work/work");
-    if (r == 0)
-        r = sys_mount("overlay", to, "overlay", 0,
-                      "lowerdir=below,upperdir=hidden,workdir=work,metacopy=on,volatile");
+    auto_free char *options =
+        need(mem_printf("lowerdir=below,upperdir=hidden,workdir=work,volatile,%s",
+                        build_is_unprivileged() ? "userxattr" : "metacopy=on"));
+    if (r == 0) r = sys_mount("overlay", to, "overlay", 0, options);
     return r < 0 ? r : sys_umount2("below", MNT_DETACH);
 }
 

@@ -16,6 +16,7 @@ struct token_options {
     uint32_t uses; /* 0: any number */
     Orlop__TokenKind kind;
     const char *user, *app; /* its owner, and the app of a deploy token; either may be NULL */
+    Orlop__BuildPermission *build; /* may be NULL */
 };
 
 /* Generates the secret locally and sends only its hash. CLUSTER is NULL for an API token. Prints errors and returns

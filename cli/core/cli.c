@@ -7,6 +7,16 @@
 
 #include "proto/base/mem.h"
 
+static void (*error_observer)(const char *text);
+
+void cli_observe_errors(void (*observer)(const char *text)) {
+    error_observer = observer;
+}
+
+void cli_note_error(const char *text) {
+    if (error_observer) error_observer(text);
+}
+
 int cli_fail(enum exit_code code, const char *fmt, ...) {
     va_list ap;
     char *text = NULL;
@@ -16,6 +26,7 @@ int cli_fail(enum exit_code code, const char *fmt, ...) {
     str_make_printable(text, "\n\t");
     fflush(stdout);
     fprintf(stderr, "orlop: %s\n", text);
+    cli_note_error(text);
     mem_free(text);
     return (int) code;
 }

@@ -145,6 +145,10 @@ int cmd_why(struct cli *cli, int argc, char **argv);
 
 /* "orlop: <sentence>" on stderr. Returns CODE. */
 int cli_fail(enum exit_code code, const char *fmt, ...) printf_like(2, 3);
+/* For a process that reports its errors to another: OBSERVER gets the text of each cli_fail and cli_note_error. The latter is for
+ * errors that are printed in another way. */
+void cli_observe_errors(void (*observer)(const char *text));
+void cli_note_error(const char *text);
 /* Maps a negative errno to an exit code. */
 enum exit_code cli_exit_of(int code);
 /* Fill cli->paths. An exit code; 0 = done. */

@@ -121,7 +121,7 @@ static const struct bus_stream_ops ops = {on_data, on_end, on_writable, on_close
 
 /* All that an image can hold of DIR: owners, attributes (ACLs are some), links; nothing of other
  * file systems. Only files of a root file system may have holes: the blobs of a layout are hashed. */
-static int pack(struct import *m, char *dir) {
+int image_import_pack_directory(char *dir, pid_t *ret_tar) {
     auto_free char *layout = need(mem_printf("%s/oci-layout", dir));
     bool holes = access(layout, F_OK) < 0;
     char *argv[] = {(char[]){"tar"},
@@ -145,10 +145,10 @@ static int pack(struct import *m, char *dir) {
     const struct program_fd out = {fds[1], STDOUT_FILENO};
     (void) unsetenv("TAR_OPTIONS");
     (void) setenv("LC_ALL", "C", 1); /* names are bytes */
-    int r = program_spawn("/bin/tar", argv, &out, 1, false, &m->tar);
+    int r = program_spawn("/bin/tar", argv, &out, 1, false, ret_tar);
     fd_close(&fds[1]);
-    m->fd = fds[0];
-    return r;
+    if (r < 0) fd_close(&fds[0]);
+    return r < 0 ? r : fds[0];
 }
 
 static int open_source(struct import *m) {
@@ -161,8 +161,9 @@ static int open_source(struct import *m) {
         return cli_fail(errno == ENOENT ? EXIT_NOT_FOUND : EXIT_FAILED, "%s: %s", m->source,
                         err_text(errno));
     if (S_ISDIR(st.st_mode)) {
-        int r = pack(m, m->source);
-        return r < 0 ? cli_fail(EXIT_FAILED, "pack %s: tar: %s", m->source, err_text(r)) : 0;
+        m->fd = image_import_pack_directory(m->source, &m->tar);
+        return m->fd < 0 ? cli_fail(EXIT_FAILED, "pack %s: tar: %s", m->source, err_text(m->fd))
+                         : 0;
     }
     if (!S_ISREG(st.st_mode) && !S_ISFIFO(st.st_mode))
         return cli_fail(EXIT_FAILED, "%s is neither a file nor a directory nor a pipe", m->source);

@@ -22,6 +22,9 @@ must_use int image_import_built_result(struct client *c, char *source, char *nam
                                        char ret_digest[static IMPORT_DIGEST_MAX],
                                        bool *ret_no_space);
 
+/* Starts tar, and returns the pipe from which its archive of DIR is read, or a negative errno. The caller reaps *RET_TAR. */
+must_use int image_import_pack_directory(char *dir, pid_t *ret_tar);
+
 /* Waits until NAME resolves to DIGEST: the scheduler records a name after it responds to an import or a tag, and until
  * then the name can mean another node's older image. Returns an exit code. */
 must_use int image_await_name(struct client *c, char *name, const char *digest);

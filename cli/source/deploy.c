@@ -46,13 +46,13 @@ static int check_builds_allowed(const Orlop__SourceSettings *m, struct compose_p
         const Orlop__Service *s = app->services[i];
         const struct compose_build *b;
         if (!compose_pull_of(p, s->name).built) continue;
-        if (!m->allow_build && !strchr(s->image, '/'))
+        if (!source_builds(m) && !strchr(s->image, '/'))
             return cli_fail(
                 EXIT_NOT_PERMITTED,
-                "service %s has `build`, which runs as root on a node; to allow that, add "
-                "the source again with --replace and --allow-build",
+                "service %s has `build`; to allow that, add the source again with --replace and "
+                "--build",
                 s->name);
-        if (m->allow_build && compose_build_of(p, s->name, &b) == 0 &&
+        if (source_builds(m) && compose_build_of(p, s->name, &b) == 0 &&
             (compose_is_git_url(b->context) || b->ssh))
             return cli_fail(EXIT_MANIFEST,
                             "service %s: a source cannot build from a Git URL or with `ssh`; use a "
@@ -124,7 +124,7 @@ static int deploy_project(struct cli *cli, const struct pipeline_run *run,
                           struct compose_project *p) {
     static const struct strv all = {0};
     const Orlop__Promotion *promotion = run->job->promotion;
-    const bool builds = run->job->settings->allow_build && !promotion;
+    const bool builds = source_builds(run->job->settings) && !promotion;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     auto_client struct client *c = NULL;
     auto_strv struct strv keep = {0};

@@ -16,6 +16,8 @@ enum { IMAGE_NAMES_MAX = 16384 }; /* on one node; an image without a name counts
 
 /* Marks a blob or layer that only tenants have supplied. The builder also reads the store. */
 #define IMAGE_PRIVATE_XATTR "trusted.orlop.private"
+/* Is "y" on a layer's directory that hides the lower layers' directory of that name. */
+#define IMAGE_OPAQUE_XATTR "trusted.overlay.opaque"
 
 /* Starts the stored name of an image that a tenant has imported (proto/model/tenant_image.h). */
 #define IMAGE_TENANT_PREFIX "tenant.invalid/"

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "checkout_mount.h"
 #include "shared_ns.h"
 #include "state_version.h"
 
@@ -134,6 +135,13 @@ static const struct gate {
                           .nodes = RULES_OWN_ROUTES},
     [GATED_IMAGE_WAIT] = {.name = "--wait-for-images", .schedulers = RULES_IMAGE_WAIT},
     [GATED_PROMOTION] = {.name = "promotions", .schedulers = RULES_PROMOTION},
+    [GATED_UNPRIVILEGED_BUILDS] = {.name = "builds without root",
+                                   .schedulers = RULES_UNPRIVILEGED_BUILDS,
+                                   .nodes = RULES_UNPRIVILEGED_BUILDS},
+    [GATED_CHECKOUT_MOUNTS] = {.name = "writable relative mounts in a source",
+                               .schedulers = RULES_CHECKOUT_MOUNTS,
+                               .nodes = RULES_CHECKOUT_MOUNTS,
+                               .in_service = checkout_mount_is_in_service},
 };
 
 uint32_t gated_scheduler_version(enum gated_setting setting) {

@@ -4,6 +4,7 @@
 #include <ctype.h>
 #include <errno.h>
 
+#include "build_permission.h"
 #include "check.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
@@ -76,6 +77,10 @@ int source_check_app_name(const char *name, struct err *why) {
                    APP_MAX);
 }
 
+bool source_builds(const Orlop__SourceSettings *m) {
+    return m->build || m->allow_build;
+}
+
 bool source_reads_sops_literally(const Orlop__SourceSettings *m) {
     return !str_eq(m->sops_values, SOURCE_SOPS_COMPOSE);
 }
@@ -102,11 +107,15 @@ int source_settings_check(const Orlop__SourceSettings *m,
         return err_say(why, -EINVAL, "a source is polled at least every 24 hours");
     if (m->image_wait_seconds > SOURCE_EVERY_MAX_S)
         return err_say(why, -EINVAL, "a source waits at most 24 hours for images");
-    if (m->image_wait_seconds && m->allow_build)
+    if (m->build && m->allow_build)
         return err_say(why, -EINVAL,
-                       "a source either builds its images (--allow-build) or waits for them "
+                       "a source builds either without root (--build) or as root (--allow-build)");
+    if (build_permission_check(m->build, why) < 0) return -EINVAL;
+    if (m->image_wait_seconds && source_builds(m))
+        return err_say(why, -EINVAL,
+                       "a source either builds its images or waits for them "
                        "(--wait-for-images)");
-    if (m->promote_only && (m->allow_build || m->image_wait_seconds))
+    if (m->promote_only && (source_builds(m) || m->image_wait_seconds))
         return err_say(why, -EINVAL,
                        "a source with --promote-only neither builds images nor waits for them");
     if (m->max_bytes && (m->max_bytes < 1 << 20 || m->max_bytes > UINT64_C(64) << 30))

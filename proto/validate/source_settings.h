@@ -34,6 +34,7 @@ must_use int source_settings_check(const Orlop__SourceSettings *m,
 must_use int source_check_app_name(const char *name, struct err *why);
 bool source_url_is_http(const char *url);
 /* Also true for a source that release 0.5 has stored. */
+bool source_builds(const Orlop__SourceSettings *m); /* with or without root */
 bool source_reads_sops_literally(const Orlop__SourceSettings *m);
 /* 40 or 64 hexadecimal digits. */
 bool source_is_commit_id(const char *text);

@@ -6,3 +6,6 @@ target_link_libraries(orlop_confine_join PUBLIC orlop_options orlop_base PRIVATE
 
 add_library(orlop_confine_devices STATIC devices.c)
 target_link_libraries(orlop_confine_devices PUBLIC orlop_base PRIVATE orlop_cgroup)
+
+add_library(orlop_confine_builder STATIC builder.c)
+target_link_libraries(orlop_confine_builder PUBLIC orlop_base PRIVATE orlop_cgroup orlop_mount)

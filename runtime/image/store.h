@@ -15,7 +15,6 @@
 #include "runtime/image/manifest.h"
 
 /* On a layer's directory: hides what the layers below have there (overlayfs). */
-#define IMAGE_OPAQUE_XATTR "trusted.overlay.opaque"
 /* On a manifest: whose image it is (quota.h). */
 #define IMAGE_TENANT_XATTR "trusted.orlop.tenant"
 enum { IMAGE_TENANT_XATTR_MAX = 256 };

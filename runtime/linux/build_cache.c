@@ -22,7 +22,8 @@ uint64_t build_cache_bytes(const struct paths *p) {
 }
 
 int build_cache_remove(const struct paths *p, uint64_t *ret_freed, struct err *err) {
-    static const char *const parts[] = {"build/cache", "build/tmp", "build/made", "build/mirrors"};
+    static const char *const parts[] = {"build/cache", "build/tmp", "build/made", "build/mirrors",
+                                        "build/apps"};
     char path[PATHS_FULL_MAX];
     auto_fd int lock = open(paths_state(p, "build/lock", path), O_RDWR | O_CLOEXEC);
     *ret_freed = 0;

@@ -230,7 +230,7 @@ static int let_in(const struct sched *s, const struct bus_peer *peer, struct sco
     int r = roles_check(s, peer, need_of(m, peer->role == ROLE_TENANT_VIEWER), why);
     const unsigned source_rights = deployer_source_rights(peer);
     if (r == 0 && peer->role == ROLE_DEPLOYER && m && m->need != NEED_NOTHING)
-        r = deployer_check_method(q->method, source_rights, why);
+        r = deployer_check_method(q->method, why);
     if (r == 0) r = scope_resolve_tenant(s, peer, a, q, why);
     if (r == 0 && wrapped) {
         m = method_lookup(q->method);

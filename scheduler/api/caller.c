@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "build.pb-c.h"
 #include "bus.pb-c.h"
 #include "deployer.h"
 #include "proto/base/str.h"
@@ -50,11 +51,14 @@ static void set_scope_user_from_peer(const struct state *s, const struct bus_pee
     if (q->source_rights) {
         snprintf(q->user, sizeof q->user, "source %s", peer->issuer);
         snprintf(q->deploy_app, sizeof q->deploy_app, "%s", peer->issuer);
+        const Orlop__StoredSource *source = map_get(&s->sources, peer->issuer);
+        q->build = source ? source->settings->build : NULL;
     } else if (t || (p && *users_of_principal(p))) {
         snprintf(q->user, sizeof q->user, "%s", t ? users_of_token(t) : users_of_principal(p));
         snprintf(q->credential, sizeof q->credential, "%s%s", t ? "" : USERS_CERTIFICATE,
                  peer->name);
         snprintf(q->deploy_app, sizeof q->deploy_app, "%s", t ? t->deploy_app : p->deploy_app);
+        q->build = t ? NULL : p->build;
     }
 }
 
@@ -84,6 +88,10 @@ void caller_set_request_fields(const struct state *s, const struct scope *q,
         if (!q->source_rights) r->commit = NULL;
         if (r->commit) sanitize_commit_info(r->commit);
         checkout_admit(s, r);
+    } else if (req->descriptor == &orlop__build_node_request__descriptor) {
+        ((Orlop__BuildNodeRequest *) (void *) req)->unprivileged = false;
+    } else if (req->descriptor == &orlop__build_node__descriptor) {
+        ((Orlop__BuildNode *) (void *) req)->unprivileged = NULL;
     } else if (req->descriptor == &orlop__source_add_request__descriptor) {
         ((Orlop__SourceAddRequest *) (void *) req)->user = user;
     } else if (req->descriptor == &orlop__silence_add_request__descriptor) {

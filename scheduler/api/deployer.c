@@ -11,6 +11,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/bind_image.h"
+#include "proto/model/built_image.h"
 #include "scheduler/core/feature.h"
 #include "scheduler/state/admission/app_access.h"
 #include "scheduler/state/names.h"
@@ -24,6 +25,7 @@ struct deployer {
     char *name;
     const struct app *app; /* NULL: it does not exist */
     unsigned rights;
+    const Orlop__BuildPermission *build; /* to build without root; NULL: none */
     bool may_use_any_image;
     struct arena *arena;
     struct err *why;
@@ -147,7 +149,7 @@ static int restrict_dry_run_request(const struct deployer *d, void *req) {
     const Orlop__DryRunRequest *r = req;
     struct deployer planner = *d;
     planner.may_use_any_image |= (d->rights & DEPLOYER_PLANS) != 0;
-    int e = r->remove ? deployer_check_method(ORLOP__METHOD__APP_REMOVE, 0, d->why) : 0;
+    int e = r->remove ? deployer_check_method(ORLOP__METHOD__APP_REMOVE, d->why) : 0;
     if (!e && r->apply) e = restrict_apply_request(&planner, r->apply);
     if (!e && r->scale) e = restrict_app(d, &r->scale->app);
     if (!e && r->rollback) e = restrict_app(d, &r->rollback->app);
@@ -194,9 +196,20 @@ static int check_pull(const struct deployer *d, const char *image) {
     return r;
 }
 
+/* A name that the app has built means that build. */
+static int prefer_own_build(const struct deployer *d, char **name) {
+    auto_free char *stored = d->build ? built_image_stored_name(d->name, *name) : NULL;
+    bool exists = false;
+    feature_each (f, has_image_name) exists |= stored && f->has_image_name(d->state, stored);
+    if (!exists) return 0;
+    *name = arena_strdup(d->arena, stored);
+    return *name ? 0 : err_say(d->why, -ENOMEM, "out of memory");
+}
+
 static int restrict_image_ref_request(const struct deployer *d, void *req) {
     Orlop__ImageRef *r = req;
-    const int e = tag_bind_image_with_app(d, &r->name);
+    int e = tag_bind_image_with_app(d, &r->name);
+    if (!e && !r->ask) e = prefer_own_build(d, &r->name);
     r->without_values = true;
     r->with_manifest = false;
     if (e < 0 || !r->ask) return e < 0 ? e : 0;
@@ -208,6 +221,51 @@ static int restrict_pull_request(const struct deployer *d, void *req) {
     Orlop__ImagePullRequest *r = req;
     add_stored_login(d, r->name, &r->login);
     return check_pull(d, r->name);
+}
+
+/* --- builds ---------------------------------------------------------------------------------- */
+
+/* Returns 1 if the deployer builds without root, and 0 if it builds as root. */
+static int check_may_build(const struct deployer *d) {
+    if (d->rights & DEPLOYER_BUILDS_AS_ROOT) return 0;
+    if (d->build) return 1;
+    return err_say(d->why, -EPERM,
+                   "this deploy token cannot build, because it was created without --build");
+}
+
+static int restrict_build_node_request(const struct deployer *d, void *req) {
+    const int r = check_may_build(d);
+    ((Orlop__BuildNodeRequest *) req)->unprivileged = r > 0;
+    return r < 0 ? r : 0;
+}
+
+static int restrict_build_request(const struct deployer *d, void *req) {
+    int r = check_may_build(d);
+    if (r <= 0) return r;
+
+    Orlop__UnprivilegedBuild *m = arena_alloc(d->arena, sizeof *m);
+    if (!m) return err_say(d->why, -ENOMEM, "out of memory");
+    orlop__unprivileged_build__init(m);
+    m->app = d->name;
+    ((Orlop__BuildNode *) req)->unprivileged = m;
+
+    r = 0;
+    feature_each (f, list_base_images)
+        r = r ? r : f->list_base_images(d->state, d->build, m, d->arena);
+    return r < 0 ? err_say(d->why, r, "out of memory") : 0;
+}
+
+/* The deployer can only record a name that its builder has given on the node. */
+static int restrict_tag_request(const struct deployer *d, void *req) {
+    Orlop__ImageTagRequest *r = req;
+    const int e = check_may_build(d);
+    if (e <= 0) return e;
+
+    auto_free char *stored = built_image_stored_name(d->name, r->to);
+    if (!stored) return err_say(d->why, -EINVAL, "invalid image name '%.100s'", r->to);
+    r->to = arena_strdup(d->arena, stored);
+    r->built = true;
+    return r->to ? 0 : err_say(d->why, -ENOMEM, "out of memory");
 }
 
 /* --- the methods ----------------------------------------------------------------------------- */
@@ -240,6 +298,9 @@ static const struct deployer_method {
     {ORLOP__METHOD__IMAGE_RESOLVE, restrict_image_ref_request},
     {ORLOP__METHOD__IMAGE_PULL, restrict_pull_request},
     {ORLOP__METHOD__REGISTRY_LOGIN, NULL}, /* only verifies the caller's own credentials */
+    {ORLOP__BUILD_METHOD__BUILD_NODE, restrict_build_node_request},
+    {ORLOP__BUILD_METHOD__BUILD_RUN, restrict_build_request},
+    {ORLOP__METHOD__IMAGE_TAG, restrict_tag_request},
 };
 
 static const struct deployer_method *find_method(uint32_t method) {
@@ -248,18 +309,10 @@ static const struct deployer_method *find_method(uint32_t method) {
     return NULL;
 }
 
-static bool is_build_method(uint32_t method) {
-    return method == ORLOP__BUILD_METHOD__BUILD_NODE || method == ORLOP__BUILD_METHOD__BUILD_RUN ||
-           method == ORLOP__METHOD__IMAGE_TAG;
-}
-
-int deployer_check_method(uint32_t method, unsigned rights, struct err *why) {
+int deployer_check_method(uint32_t method, struct err *why) {
     if (find_method(method) || socket__app_allows_method(method)) return 0;
-    if (is_build_method(method) && rights & DEPLOYER_BUILDS) return 0;
-    return err_say(why, -EPERM, "%s",
-                   is_build_method(method)
-                       ? "a deploy token cannot build, because builds run as root on a node"
-                       : "a deploy token cannot do this; `orlop help team` says what it can");
+    return err_say(why, -EPERM,
+                   "a deploy token cannot do this; `orlop help team` says what it can");
 }
 
 int deployer_restrict_request(const struct state *s, const struct scope *q, ProtobufCMessage *req,
@@ -268,14 +321,15 @@ int deployer_restrict_request(const struct state *s, const struct scope *q, Prot
                                .name = arena_strdup(a, q->deploy_app),
                                .app = state_app(s, q->deploy_app),
                                .rights = q->source_rights,
-                               /* A build runs as root, so it could read any image. */
-                               .may_use_any_image = q->source_rights & DEPLOYER_BUILDS,
+                               .build = q->build,
+                               /* Such a build could read any image. */
+                               .may_use_any_image = q->source_rights & DEPLOYER_BUILDS_AS_ROOT,
                                .arena = a,
                                .why = why};
     const struct deployer_method *m = find_method(q->method);
     if (!d.name) return err_say(why, -ENOMEM, "out of memory");
     if (!*d.name) return err_say(why, -EPERM, "this deploy token names no app");
     if (m) return m->narrow ? m->narrow(&d, req) : 0;
-    if (q->method == ORLOP__METHOD__VERSION || is_build_method(q->method)) return 0;
+    if (q->method == ORLOP__METHOD__VERSION) return 0;
     return socket__app_restrict_request(s, d.name, NULL, q->method, req, a, why);
 }

@@ -10,7 +10,7 @@
  * as its `issuer`, and has these bits as its `id`. */
 enum {
     DEPLOYER_SOURCE = 1 << 0,
-    DEPLOYER_BUILDS = 1 << 1,
+    DEPLOYER_BUILDS_AS_ROOT = 1 << 1,
     DEPLOYER_APPROVED = 1 << 2, /* an administrator has approved the commit */
     DEPLOYER_PLANS = 1 << 3,    /* the dry run of a promotion, whose images are not stored yet */
 };
@@ -19,8 +19,8 @@ static inline unsigned deployer_source_rights(const struct bus_peer *p) {
     return p->bears && p->role == ROLE_DEPLOYER ? (unsigned) p->id : 0;
 }
 
-/* -EPERM unless a deployer with the RIGHTS above may call METHOD. */
-must_use int deployer_check_method(uint32_t method, unsigned rights, struct err *why);
+/* -EPERM if no deployer may call METHOD. */
+must_use int deployer_check_method(uint32_t method, struct err *why);
 /* Restricts REQ to Q's app, with memory from A. */
 must_use int deployer_restrict_request(const struct state *s, const struct scope *q,
                                        ProtobufCMessage *req, struct arena *a, struct err *why);

@@ -30,6 +30,7 @@ void api__fill_token_info(const struct state *s, const Orlop__StoredToken *t, ch
     m->user = users_of_token(t);
     m->creator = t->creator;
     m->deploy_app = t->deploy_app;
+    m->build = t->build;
     m->kind = t->kind;
     m->uses = t->uses;
     m->used = t->used;

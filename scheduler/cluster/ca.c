@@ -69,6 +69,7 @@ static int fill_principals(const struct state *s, struct arena *a, Orlop__Cluste
         out->tenant = p->tenant;
         out->user = users_of_principal(p);
         out->deploy_app = p->deploy_app;
+        out->build = p->build;
         out->keeps_key = identities_has_pinned_key(p);
     }
     return 0;

@@ -5,6 +5,7 @@
 #ifndef ORLOP_SCHEDULER_CORE_FEATURE_H
 #define ORLOP_SCHEDULER_CORE_FEATURE_H
 
+#include "build.pb-c.h"
 #include "method.h"
 #include "sched.h"
 
@@ -54,6 +55,10 @@ struct feature {
     int (*admit_deployer_images)(const struct state *s, const Orlop__App *app, struct err *why);
     int (*admit_deployer_pull)(const struct state *s, const char *app, const char *image,
                                struct err *why);
+    /* For a deployer that builds without root: whether the cluster has the tag FULL, and the image lists of RET. */
+    bool (*has_image_name)(const struct state *s, const char *full);
+    int (*list_base_images)(const struct state *s, const Orlop__BuildPermission *permission,
+                            Orlop__UnprivilegedBuild *ret, struct arena *a);
     /* Changes what the manifest APP asks for, before its permissions are checked. APP is not validated yet.
      * ONLY lists the services that will run; empty: all. Memory is from A. */
     int (*rewrite_app)(const struct state *s, Orlop__App *app, const struct strv *only,

@@ -8,7 +8,9 @@
 #include "proto/base/str.h"
 #include "proto/identity/role.h"
 #include "proto/identity/token.h"
+#include "proto/model/setting_versions.h"
 #include "proto/model/state_version.h"
+#include "proto/validate/build_permission.h"
 #include "shares.h"
 #include "state.h"
 #include "tables.h"
@@ -250,6 +252,12 @@ int identities_admit_token_create(const struct state *s, const Orlop__TokenCreat
                        "owners of tokens and deploy tokens need all schedulers to be upgraded");
     if (*r->user && !str_eq(r->user, r->creator) && users_check_name(r->user, why) < 0)
         return -EINVAL;
+    if (r->build && gated_check_schedulers(GATED_UNPRIVILEGED_BUILDS, s->rules, why) < 0)
+        return -ENOTSUP;
+    if (r->build && (!deploys || r->kind))
+        return err_say(why, -EINVAL,
+                       "only a deploy token for a context can get the permission to build");
+    if (build_permission_check(r->build, why) < 0) return -EINVAL;
     if (!r->kind || s->rules >= RULES_BEARERS) return 0;
     return err_say(why, -ENOTSUP,
                    "API tokens require all nodes to run this release: upgrade them first");
@@ -342,6 +350,7 @@ int apply__token_create(struct state *s, const Orlop__TokenCreateRequest *r, str
         t.creator = r->creator;
         t.deploy_app = r->deploy_app;
     }
+    if (s->rules >= RULES_UNPRIVILEGED_BUILDS) t.build = r->build;
     t.kind = kind_of_token(s, r);
     t.uses = t.kind ? 0 : r->uses;
     t.created_unix_ms = s->now_ms;
@@ -498,6 +507,7 @@ static int join_with_token(struct state *s, const Orlop__EntryPrincipal *e, stru
     p.user = t->user;
     p.creator = t->creator;
     p.deploy_app = t->deploy_app;
+    p.build = t->build;
     r = add_principal(s, &p, t->role, t->tenant);
     return r < 0 ? r : count_token_use(s, t);
 }

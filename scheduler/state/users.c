@@ -35,6 +35,7 @@ void users_each_credential(const struct state *s, int64_t now_ms, users_visit *v
         c.role = p->role;
         c.tenant = p->tenant;
         c.deploy_app = p->deploy_app;
+        c.may_build = p->build != NULL;
         c.user = users_of_principal(p);
         if (!p->removed_unix_ms) visit(ctx, &c, p->creator);
     }
@@ -46,6 +47,7 @@ void users_each_credential(const struct state *s, int64_t now_ms, users_visit *v
         c.role = t->role;
         c.tenant = t->tenant;
         c.deploy_app = t->deploy_app;
+        c.may_build = t->build != NULL;
         c.user = users_of_token(t);
         visit(ctx, &c, t->creator);
     }

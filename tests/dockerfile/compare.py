@@ -5,6 +5,7 @@ import functools
 import gzip
 import http.server
 import io
+import json
 import os
 import re
 import shlex
@@ -71,9 +72,13 @@ class QuietHandler(http.server.SimpleHTTPRequestHandler):
 class Builder:
     def __init__(self, client):
         self.client = client
+        self.context = os.environ.get("BUILD_CONTEXT")  # of a deploy token, which builds without root
+        self.builder = [client, "--context", self.context] if self.context else [client]
         self.bases = {"scratch": {}, "busybox": self.describe("busybox")}
 
     def describe(self, name):
+        if self.context:
+            name = json.loads(subprocess.check_output([*self.builder, "image", "inspect", name]))["digest"]
         subprocess.run([self.client, "image", "save", "-o", "saved.tar", name], check=True, capture_output=True)
         return image.describe("saved.tar")
 
@@ -81,7 +86,7 @@ class Builder:
         """Returns the description of the result, and the builder's output."""
         Path("Dockerfile").write_text(text)
         network = [] if "--network" in options else ["--network", "none"]
-        done = subprocess.run([self.client, "build", "-t", name, "-f", "../Dockerfile", *network, *shlex.split(options), "."], cwd=CONTEXT,
+        done = subprocess.run([*self.builder, "build", "-t", name, "-f", "../Dockerfile", *network, *shlex.split(options), "."], cwd=CONTEXT,
                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
         if done.returncode:
             return FAILS if done.returncode == 1 else [f"exit code {done.returncode}"], done.stdout
@@ -111,6 +116,8 @@ def describe_failure(output):
 def check(builder, cases):
     version = re.search(r"\d+\.\d+", subprocess.check_output(["buildah", "--version"], text=True))[0]
     recorded, listed = read_sections("buildkit.txt"), read_sections("differences.txt")
+    if builder.context:
+        listed |= read_sections("differences-unprivileged.txt")
     counts = {"same": 0, "refused": 0, "listed": 0, "wrong": 0}
     for name, (options, text) in cases.items():
         lines, output = builder.build(name, options, text.split("--- equivalent\n")[0])

@@ -22,9 +22,8 @@ static const struct usage usage = {
         "Deploy APP from a Git repository, now and after every push. Anyone who can push gets\n"
         "the rights of a deploy token. Waits for the first commit to be written; if that\n"
         "fails, the source stays and reports the problem.",
-    .examples =
-        "orlop source add shop git@github.com:acme/shop.git --ssh-key deploy_key\n"
-        "orlop source add shop https://git.example.org/acme/shop.git --token - --allow-build",
+    .examples = "orlop source add shop git@github.com:acme/shop.git --ssh-key deploy_key\n"
+                "orlop source add shop https://git.example.org/acme/shop.git --token - --build",
     .min = 2,
     .max = 2};
 
@@ -82,7 +81,7 @@ static void warn_of_risks(const Orlop__SourceSettings *m, const Orlop__SourceCre
     if (m->allow_build)
         render_message(
             "orlop: warning: builds run as root on a scheduler's node, so anyone who can push "
-            "to this repository can take over the cluster");
+            "to this repository can take over the cluster; --build needs no root");
     if (*secrets->token && str_starts(m->url, "http://"))
         render_message("orlop: warning: the token is sent without encryption; prefer https://");
     if (*secrets->status_token && str_starts(*m->status_api ? m->status_api : m->url, "http://"))
@@ -138,6 +137,7 @@ static int add_source_and_sync(struct cli *cli, Orlop__SourceAddRequest *q, bool
         r = client_require_feature(c, GATED_COMMIT_STATUS);
     if (!r && q->settings->image_wait_seconds) r = client_require_feature(c, GATED_IMAGE_WAIT);
     if (!r && q->settings->promote_only) r = client_require_feature(c, GATED_PROMOTION);
+    if (!r && q->settings->build) r = client_require_feature(c, GATED_UNPRIVILEGED_BUILDS);
     if (!r && variables.n_set) r = store_variables(c, q, &variables, &is_outdated);
     if (!r) r = client_write(c, ORLOP__SOURCE_METHOD__SOURCE_ADD, q);
     if (r) return r;
@@ -160,8 +160,9 @@ int source_add(struct cli *cli, int argc, char **argv) {
     const char *key = NULL, *token = NULL, *hosts = NULL, *ca = NULL, *size = NULL;
     const char *status_token = NULL;
     uint32_t timeout_s = 0;
-    bool allow_build = false, promote_only = false, replace = false, detach = false;
-    auto_strv struct strv files = {0}, profiles = {0}, registries = {0};
+    Orlop__BuildPermission build = ORLOP__BUILD_PERMISSION__INIT;
+    bool builds = false, allow_build = false, promote_only = false, replace = false, detach = false;
+    auto_strv struct strv files = {0}, profiles = {0}, registries = {0}, base_images = {0};
     auto_args struct args args = {0};
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     m.every_seconds = SOURCE_EVERY_DEFAULT_S;
@@ -189,8 +190,11 @@ int source_add(struct cli *cli, int argc, char **argv) {
          "the provider's API (default: derived from the repository's URL)"},
         {0, "registry", "HOST", OPT_LIST, &registries,
          "store your login for this registry (repeatable)"},
+        {0, "build", NULL, OPT_FLAG, &builds, "build images, without root"},
+        {0, "base-image", "NAME", OPT_LIST, &base_images,
+         "a built or imported image that those builds may use (repeatable)"},
         {0, "allow-build", NULL, OPT_FLAG, &allow_build,
-         "build images; they run as root, so push access becomes root access to the cluster"},
+         "build images as root, so push access becomes root access to the cluster"},
         {0, "wait-for-images", "TIME", OPT_SECONDS, &m.image_wait_seconds,
          "wait this long for CI to push each commit's images"},
         {0, "promote-only", NULL, OPT_FLAG, &promote_only,
@@ -206,6 +210,9 @@ int source_add(struct cli *cli, int argc, char **argv) {
     if (!m.every_seconds) return args_error(&usage, "--every must be at least 1s");
     if (size && (quantity_bytes(size, &m.max_bytes) < 0 || !m.max_bytes))
         return args_error(&usage, "--max-size: '%s' is not a size such as 2g", size);
+    if (base_images.n && !builds) return args_error(&usage, "--base-image needs --build");
+    build.base_images = base_images.v, build.n_base_images = base_images.n;
+    if (builds) m.build = &build;
     m.app = args.operands[0];
     m.url = args.operands[1];
     m.files = files.v, m.n_files = files.n;

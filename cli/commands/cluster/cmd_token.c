@@ -102,7 +102,9 @@ static int token_create(struct cli *cli, int argc, char **argv) {
     struct token_options options = {.uses = 1};
     const char *ttl = "24h";
     int64_t ns;
-    bool api = false;
+    bool api = false, builds = false;
+    Orlop__BuildPermission build = ORLOP__BUILD_PERMISSION__INIT;
+    auto_strv struct strv base_images = {0};
     auto_args struct args args = {0};
     const struct opt opts[] = {
         {0, "role", "ROLE", OPT_TEXT, &options.role,
@@ -113,6 +115,9 @@ static int token_create(struct cli *cli, int argc, char **argv) {
         {0, "user", "NAME", OPT_TEXT, &options.user,
          "its owner (default: you; for a join token, the name that the context chooses)"},
         {0, "app", "APP", OPT_TEXT, &options.app, "a deploy token for this app"},
+        {0, "build", NULL, OPT_FLAG, &builds, "let the deploy token build images, without root"},
+        {0, "base-image", "NAME", OPT_LIST, &base_images,
+         "a built or imported image that its builds may use (repeatable)"},
         {0, "api", NULL, OPT_FLAG, &api, "for the HTTP API; its role is viewer (default) or admin"},
         {0}};
     int r = args_parse(cli, &create_usage, opts, false, argc, argv, &args);
@@ -123,6 +128,11 @@ static int token_create(struct cli *cli, int argc, char **argv) {
         return args_error(&create_usage, "--user and --app need a name");
     if (options.app && options.role && !str_eq(options.role, "deployer"))
         return args_error(&create_usage, "--app conflicts with --role");
+    if (builds && (!options.app || api))
+        return args_error(&create_usage, "--build needs --app, and conflicts with --api");
+    if (base_images.n && !builds) return args_error(&create_usage, "--base-image needs --build");
+    build.base_images = base_images.v, build.n_base_images = base_images.n;
+    if (builds) options.build = &build;
     if (options.app) options.role = "deployer";
     if (options.user && !options.role && !api && !cli->tenant && str_empty(getenv("ORLOP_TENANT")))
         return args_error(&create_usage, "--user needs --role admin, --role viewer or --app");
@@ -145,8 +155,9 @@ static json_int_t row_integer(const struct field_of *of, const char *key) {
 static json_t *role(json_t *value, const struct field_of *of) {
     const char *tenant = json_string_value(json_object_get(of->row, "tenant"));
     if (str_empty(tenant)) tenant = json_string_value(json_object_get(of->row, "deploy_app"));
-    return need(json_sprintf("%s%s%s", json_string_value(value), str_empty(tenant) ? "" : " ",
-                             tenant ? tenant : ""));
+    const bool builds = json_is_object(json_object_get(of->row, "build"));
+    return need(json_sprintf("%s%s%s%s", json_string_value(value), str_empty(tenant) ? "" : " ",
+                             tenant ? tenant : "", builds ? ", builds" : ""));
 }
 
 static json_t *format_use_count(json_t *value, const struct field_of *of) {

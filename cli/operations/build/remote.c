@@ -111,6 +111,7 @@ static int resolve_and_send_base_image(struct remote *r, char *name, struct aren
 
 static int handle_build_result(struct remote *r, const Orlop__BuildResult *m) {
     char hex[IMAGE_HEX_MAX];
+    if (m->exit_code && *m->error) cli_note_error(m->error);
     if (m->exit_code) return m->exit_code == EXIT_MANIFEST ? EXIT_MANIFEST : EXIT_FAILED;
     if (image_digest_parse(m->digest, hex, NULL) < 0)
         return cli_fail(EXIT_FAILED, "the builder returned no image");
@@ -167,6 +168,7 @@ static int tag_image_in_cluster(struct remote *r, char *name) {
     Orlop__ImageTagAnswer *response;
     q.name = r->digest;
     q.to = name;
+    q.built = true;
     int code = client_call(r->client, ORLOP__METHOD__IMAGE_TAG, &q, &r->files.arena, &response);
     return code ? code : image_await_name(r->client, name, r->digest);
 }

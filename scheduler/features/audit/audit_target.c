@@ -131,6 +131,7 @@ static void put_token_request_fields(struct writer *w, const Orlop__TokenCreateR
              (int) r->kind);
     put_field(w, "user", r->user);
     put_field(w, "app", r->deploy_app);
+    put_field(w, "build", r->build ? "true" : "");
     if (r->hash.len == TOKEN_HASH_LEN) put_field(w, "id", token_id(r->hash.data, id));
 }
 

@@ -6,6 +6,7 @@
 #include "build.pb-c.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/model/setting_versions.h"
 #include "scheduler/fanout/fanout.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/rules.h"
@@ -25,6 +26,7 @@ static int target_arch(const struct build_candidate *v, size_t n, const char **r
 }
 
 static bool is_better_build_node(const struct build_candidate *a, const struct build_candidate *b) {
+    if (a->designated != b->designated) return a->designated;
     return a->active != b->active ? a->active : strcmp(a->name, b->name) < 0;
 }
 
@@ -37,12 +39,26 @@ int builds_pick_candidate(const struct build_candidate *v, size_t n, struct err 
     if (!arch)
         return err_say(why, -ENODEV, "no node matches the platform and the placement constraints");
     for (size_t i = 0; i < n; i++) has_scheduler |= v[i].scheduler && str_eq(v[i].arch, arch);
+
+    bool has_supported = false;
     for (size_t i = 0; i < n; i++) {
-        bool allowed = has_scheduler ? v[i].scheduler && str_eq(v[i].arch, arch) : v[i].eligible;
-        if (allowed && v[i].connected && (!best || is_better_build_node(&v[i], best))) best = &v[i];
+        const bool is_trusted = v[i].designated || (has_scheduler ? v[i].scheduler : v[i].eligible);
+        if (!is_trusted || !str_eq(v[i].arch, arch) || v[i].unsupported) continue;
+        has_supported = true;
+        if (v[i].connected && (!best || is_better_build_node(&v[i], best))) best = &v[i];
     }
+    if (!has_supported)
+        return err_say(why, -ENOTSUP,
+                       "no node that builds for %.16s can do that without root: it needs this "
+                       "release, and user namespaces",
+                       arch);
     return best ? (int) (best - v)
                 : err_say(why, -EAGAIN, "no node that can build for %.16s is connected", arch);
+}
+
+static bool can_build_without_root(const struct node *n) {
+    return gated_node_supports(GATED_UNPRIVILEGED_BUILDS, n->inventory->rules) &&
+           n->inventory->user_namespaces;
 }
 
 void builds_choose_node(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
@@ -63,6 +79,10 @@ void builds_choose_node(struct sched *s, struct bus_stream *stream, const Protob
                                         .scheduler = forward_is_scheduler_node(s, node->name),
                                         .connected = node->up && agents_conn(s->agents, node->name),
                                         .active = node->mode == ORLOP__NODE_MODE__NODE_ACTIVE};
+        if (q->unprivileged) {
+            v[n].designated = v[n].active && rule_meets(node, "node.labels.orlop.builder == true");
+            v[n].unsupported = !can_build_without_root(node);
+        }
         for (size_t k = 0; k < q->n_constraints; k++)
             v[n].eligible &= rule_meets(node, q->constraints[k]);
     }
@@ -81,5 +101,11 @@ void builds_choose_node(struct sched *s, struct bus_stream *stream, const Protob
 void builds_forward_to_node(struct sched *s, struct bus_stream *stream,
                             const ProtobufCMessage *req) {
     const Orlop__BuildNode *q = (const void *) req;
+    const struct node *n = state_node(&s->state, q->name);
+    /* An older agent would run it as root. */
+    if (q->unprivileged && (!n || !can_build_without_root(n))) {
+        bus_fail(stream, -ENOTSUP, "node %.64s cannot build without root", q->name);
+        return;
+    }
     forward_to_node(s, stream, q->name, ORLOP__BUILD_METHOD__BUILD_RUN, req);
 }

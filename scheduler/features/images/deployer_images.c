@@ -7,6 +7,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/bind_image.h"
+#include "proto/model/built_image.h"
 #include "scheduler/state/release/app_history.h"
 #include "state/images.h"
 
@@ -37,6 +38,13 @@ static bool was_promoted_to(const struct state *s, const char *app, const char *
     return false;
 }
 
+/* Whether the app's deployer has uploaded or built it. */
+static bool is_own_name(const char *full, const char *app) {
+    const char *tag = strrchr(full, ':');
+    return built_image_is_of(full, app) ||
+           (str_starts(full, BIND_IMAGE_PREFIX) && tag && str_eq(tag + 1, app));
+}
+
 static bool deployer_may_run_image(const struct state *s, const char *app, const char *digest) {
     const Orlop__ImageName *m;
     bool local = false;
@@ -44,9 +52,7 @@ static bool deployer_may_run_image(const struct state *s, const char *app, const
     if (was_promoted_to(s, app, digest)) return true;
     for (size_t i = 0; (m = images_next(s, &i));) {
         if (!str_eq(m->digest, digest) || m->origin != ORLOP__IMAGE_ORIGIN__IMAGE_FILE) continue;
-        const char *tag = strrchr(m->name, ':');
-        const bool is_bind = str_starts(m->name, BIND_IMAGE_PREFIX);
-        if (is_bind && tag && str_eq(tag + 1, app)) return true;
+        if (is_own_name(m->name, app)) return true;
         local = true;
     }
     return !local;
@@ -87,6 +93,8 @@ int deployer_images_check_pull(const struct state *s, const char *app, const cha
     char hex[IMAGE_HEX_MAX];
     const Orlop__ImageName *m =
         image_name_parse(image, &full, hex, NULL) == 0 && full ? images_find(s, full) : NULL;
+    if (full && str_starts(full, BUILT_IMAGE_PREFIX))
+        return err_say(why, -EPERM, "%.100s is the name of a build, and cannot be pulled", image);
     if (!m || m->origin != ORLOP__IMAGE_ORIGIN__IMAGE_FILE) return 0;
     if (image_is_in_app_history(state_app(s, app), m->digest) &&
         !is_used_by_others(s, app, m->digest))
@@ -94,4 +102,37 @@ int deployer_images_check_pull(const struct state *s, const char *app, const cha
     return err_say(
         why, -EPERM,
         "%.100s is a built or imported image; a deploy token cannot replace it by a pull", image);
+}
+
+bool deployer_images_has_name(const struct state *s, const char *full) {
+    const Orlop__ImageName *m = images_find(s, full);
+    return m && *m->digest;
+}
+
+static bool is_permitted_base(const Orlop__BuildPermission *permission, const char *full) {
+    for (size_t i = 0; i < permission->n_base_images; i++)
+        if (images_name_expands_to(permission->base_images[i], full)) return true;
+    return false;
+}
+
+int deployer_images_list_bases(const struct state *s, const Orlop__BuildPermission *permission,
+                               Orlop__UnprivilegedBuild *ret, struct arena *a) {
+    const struct app *app = state_app(s, ret->app);
+    const Orlop__ImageName *m;
+    size_t n = 1;
+    for (size_t i = 0; images_next(s, &i);) n++;
+    ret->allowed_images = arena_alloc(a, n * sizeof(char *));
+    ret->denied_images = arena_alloc(a, n * sizeof(char *));
+    if (!ret->allowed_images || !ret->denied_images) return -ENOMEM;
+
+    /* An image with several names can be in both lists, and is then allowed. */
+    for (size_t i = 0; (m = images_next(s, &i));) {
+        if (m->origin != ORLOP__IMAGE_ORIGIN__IMAGE_FILE || !*m->digest) continue;
+        if (is_own_name(m->name, ret->app) || is_permitted_base(permission, m->name) ||
+            image_is_in_app_history(app, m->digest))
+            ret->allowed_images[ret->n_allowed_images++] = m->digest;
+        else
+            ret->denied_images[ret->n_denied_images++] = m->digest;
+    }
+    return 0;
 }

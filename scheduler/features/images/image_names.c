@@ -15,6 +15,7 @@
 #include "proto/base/image_name.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/model/built_image.h"
 #include "proto/model/tenant.h"
 #include "scheduler/api/api.h"
 #include "scheduler/core/events.h"
@@ -117,6 +118,13 @@ static void record_registry_query(const struct arrival *w, const Orlop__ImageInf
     propose_name_record(s, &record);
 }
 
+/* As in Docker, a pull takes the name from the app's own build. */
+static void forget_own_build(const struct arrival *w) {
+    auto_free char *stored = w->full && *w->app ? built_image_stored_name(w->app, w->full) : NULL;
+    const Orlop__ImageName *was = stored ? images_find(&w->sched->state, stored) : NULL;
+    if (was && *was->digest) image_names_forget(w->sched, stored, was->node);
+}
+
 static void record_new_image(const struct arrival *w, const Orlop__ImageInfo *m, const char *node) {
     bool file = w->method == ORLOP__METHOD__IMAGE_IMPORT;
     if (w->method != ORLOP__METHOD__IMAGE_RESOLVE)
@@ -136,6 +144,7 @@ static void record_new_image(const struct arrival *w, const Orlop__ImageInfo *m,
         record_registry_query(w, m, node);
         return;
     }
+    forget_own_build(w);
     emit_image_event(w->sched, file ? "image.imported" : "image.pulled",
                      w->full      ? image_name_short(w->full)
                      : m->n_names ? m->names[0]
@@ -373,9 +382,12 @@ bool image_names_lookup_record(const struct sched *s, const char *name, struct a
 
 bool image_names_tag_response_valid(const struct sched *s, const ProtobufCMessage *req,
                                     const ProtobufCMessage *one, const char *node) {
-    const char *name = ((const Orlop__ImageTagRequest *) (const void *) req)->name;
-    const char *got = ((const Orlop__ImageTagAnswer *) (const void *) one)->digest;
-    return forward_is_scheduler_node(s, node) || resolves_to(s, name, got) || is_id_of(name, got);
+    const Orlop__ImageTagRequest *r = (const void *) req;
+    const Orlop__ImageTagAnswer *m = (const void *) one;
+    /* An older node would give a deployer's name to any image. */
+    if (r->built && !m->built && str_starts(r->to, BUILT_IMAGE_PREFIX)) return false;
+    return forward_is_scheduler_node(s, node) || resolves_to(s, r->name, m->digest) ||
+           is_id_of(r->name, m->digest);
 }
 
 /* A compromised worker could return its own image for any name, and other nodes would run it. So

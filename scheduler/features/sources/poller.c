@@ -287,7 +287,7 @@ static bool revision_runs_image(const struct spec *p, const char *digest) {
  * a manual change, which another deployment would undo. */
 static bool has_lost_build(struct sched *s, const Orlop__StoredSource *m) {
     const struct app *a = state_app(&s->state, m->settings->app);
-    if (!a || !m->settings->allow_build || m->promotion || !m->n_runs ||
+    if (!a || !source_builds(m->settings) || m->promotion || !m->n_runs ||
         !str_eq(m->runs[0]->result, "deployed") || m->runs[0]->revision != state_revision(a))
         return false;
     for (size_t i = 0; i < a->spec->app->n_services; i++) {

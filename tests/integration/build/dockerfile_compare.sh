@@ -1,6 +1,6 @@
 #!/bin/bash
-# dockerfile_compare.sh [--record] [REGEX]: each case of tests/dockerfile gives the image that BuildKit gave, or is refused with its line.
-# --record builds the cases with a real dockerd instead, and rewrites the recording.
+# dockerfile_compare.sh [--record|--unprivileged] [REGEX]: each case of tests/dockerfile gives the image that BuildKit gave, or is refused with its line.
+# --record builds the cases with a real dockerd instead, and rewrites the recording. --unprivileged builds them without root.
 # shellcheck source=tests/lib/node.sh
 . "$(dirname "$0")/../../lib/node.sh"
 compare=(python3 -B "$test_root/tests/dockerfile/compare.py")
@@ -21,4 +21,11 @@ fi
 command -v buildah >/dev/null || { echo "SKIP: buildah is not installed"; exit 77; }
 node_start
 import busybox
+if [ "${1-}" = --unprivileged ]; then
+    shift
+    export ORLOP_CONFIG_DIR=$test_dir/config BUILD_CONTEXT=ci
+    expect_code 0 orlop init --address 127.0.0.1
+    expect_code 0 orlop -f - up -d <<<'{name: app, services: {idle: {image: busybox, deploy: {replicas: 0}}}}'
+    expect_code 0 orlop context create ci --host 127.0.0.1 --token "$(orlop token create --app app --build 2>/dev/null)"
+fi
 "${compare[@]}" check "$ORLOP_BUILD/cli/orlop" "$@"

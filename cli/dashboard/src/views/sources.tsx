@@ -141,7 +141,7 @@ export function OneSource({ app }: { app: string }) {
             ["Checked", ago(source.checked_unix_ms)],
             ["Credential", source.credential],
             ["Commit statuses", [settings?.status_provider, source.status_error].filter(Boolean).join(": ")],
-            ["Builds", settings?.allow_build ? "allowed" : "not allowed"],
+            ["Builds", settings?.build ? "without root" : settings?.allow_build ? "as root" : "not allowed"],
             ["Added by", source.user],
           ]}
         />

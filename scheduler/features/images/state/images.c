@@ -156,7 +156,9 @@ const char *images_newest_deployed_digest(const struct state *s, const char *ful
     void *value;
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
         const struct app *a = value;
-        const char *digest = *a->spec->app->tenant || a->updated_ms < newest_ms
+        /* A deployer can pin any image under any name. */
+        const bool is_trusted = !*a->spec->app->tenant && !a->spec->restricted;
+        const char *digest = !is_trusted || a->updated_ms < newest_ms
                                  ? NULL
                                  : find_digest_in_revision(a->spec, full);
         if (!digest) continue;

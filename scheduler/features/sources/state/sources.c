@@ -226,6 +226,8 @@ static int admit_write(const struct state *s, Orlop__Entry__WhatCase what, const
         r = gated_check_schedulers(GATED_IMAGE_WAIT, s->rules, why);
     if (!r && add->settings->promote_only)
         r = gated_check_schedulers(GATED_PROMOTION, s->rules, why);
+    if (!r && add->settings->build)
+        r = gated_check_schedulers(GATED_UNPRIVILEGED_BUILDS, s->rules, why);
     return r < 0 ? r : check_add(s, add, why);
 }
 
