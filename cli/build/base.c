@@ -25,13 +25,13 @@ enum { HEX_LEN = 64, LINK_LEN = 26, PREFIX_LEN = sizeof "sha256:" - 1 };
 
 /* ---- layers ---- */
 
-/* The ID depends on the parent: the same diff on another parent is a different layer. */
+/* The ID that Buildah computes when it commits a step. With any other, it would copy the base's layers into its cache. */
 static void layer_id(const char *parent, const char *diff, char ret[static HEX_LEN + 1]) {
     if (!*parent) {
         snprintf(ret, HEX_LEN + 1, "%s", diff + PREFIX_LEN);
         return;
     }
-    auto_free char *text = need(mem_printf("%s %s", parent, diff));
+    auto_free char *text = need(mem_printf("%s+%s", parent, diff + PREFIX_LEN));
     files_sha256(text, strlen(text), ret);
 }
 
@@ -66,13 +66,16 @@ static int write_overlay_layer_entry(const struct build_base *b, const char *id,
                                      : 0;
 }
 
-static bool has_layer(const struct build_base *b, const char *id) {
-    size_t i;
-    json_t *layer;
-    json_array_foreach(
-        b->layers, i,
-        layer) if (str_eq(json_string_value(json_object_get(layer, "id")), id)) return true;
+static bool is_in_layers(const json_t *layers, const char *id) {
+    for (size_t i = 0; i < json_array_size(layers); i++) {
+        const char *other = json_string_value(json_object_get(json_array_get(layers, i), "id"));
+        if (other && str_eq(other, id)) return true;
+    }
     return false;
+}
+
+static bool has_layer(const struct build_base *b, const char *id) {
+    return is_in_layers(b->layers, id);
 }
 
 /* "l/NEAREST:l/NEXT" */
@@ -84,20 +87,16 @@ static void prepend_lower_dir(struct buf *lower, const char *id) {
     buf_printf(lower, "l/%s%s%s", link, *rest ? ":" : "", rest);
 }
 
-/* Puts the mask of the layer ID, if it has one, on top of LOWER. PATH is the layer's directory. */
-static int prepend_mask(const struct build_base *b, const char *id, const char *path,
+/* Puts the mask of the layer ID, if it has one, on top of LOWER. */
+static int prepend_mask(const struct build_base *b, const char *id, const char *diff,
                         struct buf *lower, struct err *err) {
-    auto_free char *mask = need(mem_printf("%s" LAYER_MASK_SUFFIX, path));
-    if (!lower->len || access(mask, F_OK) < 0) return 0;
-
-    char name[LINK_LEN + 1];
     auto_free char *mask_id = need(mem_printf("%s" LAYER_MASK_SUFFIX, id));
-    overlay_link_name(mask_id, name);
-    auto_free char *link = need(mem_printf("%s/overlay/l/%s", b->dir, name));
-    if (symlink(mask, link) < 0 && errno != EEXIST)
-        return err_set(err, -errno, "cannot create the symlink %s", link);
+    auto_free char *mask_diff = need(mem_printf("%s" LAYER_MASK_SUFFIX, diff));
+    auto_free char *path = need(mem_printf("%s/layers/%s", b->images, mask_diff + PREFIX_LEN));
+    if (!lower->len || access(path, F_OK) < 0) return 0;
+
     prepend_lower_dir(lower, mask_id);
-    return 0;
+    return has_layer(b, id) ? 0 : write_overlay_layer_entry(b, mask_id, mask_diff, "", err);
 }
 
 /* Registers IMAGE's layers. RET is the top layer's ID, or "" if a layer is not on this node. */
@@ -115,7 +114,7 @@ static int register_image_layers(struct build_base *b, const Orlop__ImageInfo *i
         layer_id(parent, diff, id);
         /* overlayfs does not honour an opaque root. */
         if (layer_mask_has_opaque_root(path)) buf_reset(&lower);
-        r = prepend_mask(b, id, path, &lower, err);
+        r = prepend_mask(b, id, diff, &lower, err);
         if (r == 0 && !has_layer(b, id)) {
             r = write_overlay_layer_entry(b, id, diff, buf_str(&lower), err);
             json_t *layer = need(json_pack("{s:s, s:s, s:s, s:i}", "id", id, "created", LONG_AGO,
@@ -388,19 +387,21 @@ void build_base_close(struct build_base *b) {
     b->layers = b->list = b->added = NULL;
 }
 
-bool build_base_cache_has_lost_layers(const struct build_base *b, const char *root) {
-    auto_free char *path = need(mem_printf("%s/overlay-layers/layers.json", root));
-    json_t *own = json_load_file(path, 0, NULL), *layer, *other;
-    size_t i, k;
-    bool lost = false;
-    json_array_foreach(own, i, layer) {
-        const char *parent = json_string_value(json_object_get(layer, "parent"));
-        if (lost || str_empty(parent) || has_layer(b, parent)) continue;
-        lost = true;
-        json_array_foreach(
-            own, k, other) if (str_eq(json_string_value(json_object_get(other, "id")), parent))
-            lost = false;
+/* Whether a record of RECORDS has a KEY that names a layer that is neither in OWN nor in the base. */
+static bool refers_to_lost_layer(const struct build_base *b, const json_t *own,
+                                 const json_t *records, const char *key) {
+    for (size_t i = 0; i < json_array_size(records); i++) {
+        const char *id = json_string_value(json_object_get(json_array_get(records, i), key));
+        if (!str_empty(id) && !is_in_layers(b->layers, id) && !is_in_layers(own, id)) return true;
     }
-    json_decref(own);
-    return lost;
+    return false;
+}
+
+bool build_base_cache_has_lost_layers(const struct build_base *b, const char *root) {
+    auto_free char *layers_path = need(mem_printf("%s/overlay-layers/layers.json", root));
+    auto_free char *images_path = need(mem_printf("%s/overlay-images/images.json", root));
+    json_auto_t *layers = json_load_file(layers_path, 0, NULL),
+                *images = json_load_file(images_path, 0, NULL);
+    return refers_to_lost_layer(b, layers, layers, "parent") ||
+           refers_to_lost_layer(b, layers, images, "layer");
 }

@@ -178,9 +178,6 @@ char *buildah_explain_error(const char *line) {
     if (strstr(s, "copier: get: globs [") && strstr(s, "] matched nothing"))
         return need(
             mem_printf("%s; if the name has brackets, copy its directory without a wildcard", s));
-    if (str_ends(s, "exit status 137"))
-        return need(
-            mem_printf("%s; the step was killed, perhaps at the limit of ORLOP_BUILD_MEMORY", s));
     if (strstr(s, "looking up UID/GID"))
         return need(mem_printf(
             "%s; add the user and group in an earlier step, or give --chown numeric IDs", s));

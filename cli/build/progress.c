@@ -45,6 +45,7 @@ char *build_progress_rewrite_line(struct build_progress *p, const char *line) {
                  *step = json_array_get(stage, number - 1);
     if (!heading || !step || steps != json_array_size(stage)) {
         if (p->reused_steps) record_cache_hit(p->reused_steps, line);
+        p->killed |= str_eq(line, "container exited on killed\n");
         if (!p->failed && ends_step(line)) p->step = NULL;
         return need(mem_strdup(line));
     }
@@ -88,6 +89,8 @@ static const json_t *failed_step(const struct build_progress *p, const char *err
 char *build_progress_locate_error(const struct build_progress *p, const char *error) {
     const json_t *step = p->step ? failed_step(p, error) : NULL;
     if (!step) return need(mem_strdup(error));
-    return need(mem_printf("%s: %.200s: %s", field(step, "position"), field(step, "text"),
-                           reason_of(error)));
+    const bool killed = p->killed || str_ends(error, "exit status 137");
+    return need(mem_printf(
+        "%s: %.200s: %s%s", field(step, "position"), field(step, "text"), reason_of(error),
+        killed ? "; it was killed, perhaps at the limit of ORLOP_BUILD_MEMORY" : ""));
 }

@@ -13,6 +13,7 @@ struct build_progress {
     const json_t *stage;       /* the element that is being built */
     const json_t *step;        /* its unfinished step, or NULL */
     bool failed;               /* Buildah has left that step for another stage */
+    bool killed;               /* a step has ended with SIGKILL */
     struct strv *reused_steps; /* collects the image IDs of cache hits; may be NULL */
 };
 

@@ -21,6 +21,7 @@ import image
 HERE = Path(__file__).resolve().parent
 CONTEXT = Path("context")
 FAILS = ["fails"]
+LOOPBACK, OUTSIDE = "127.0.0.1", "192.0.2.1"  # both are in the test's network namespace
 SHORT_FORM_EVERY = 4  # all cases take up to twenty minutes beside other tests
 
 
@@ -84,10 +85,15 @@ class Builder:
 
     def build(self, name, options, text):
         """Returns the description of the result, and the builder's output."""
+        moves_server = self.context and "ADD" in text and "--network host" in options
+        if moves_server:  # such a build cannot have the host's network
+            options, text = options.replace("--network host", "--network default"), text.replace(LOOPBACK, OUTSIDE)
         Path("Dockerfile").write_text(text)
         network = [] if "--network" in options else ["--network", "none"]
         done = subprocess.run([*self.builder, "build", "-t", name, "-f", "../Dockerfile", *network, *shlex.split(options), "."], cwd=CONTEXT,
                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+        if moves_server:
+            done.stdout = done.stdout.replace(OUTSIDE, LOOPBACK)
         if done.returncode:
             return FAILS if done.returncode == 1 else [f"exit code {done.returncode}"], done.stdout
         result = self.describe(name)
@@ -140,7 +146,7 @@ def main(mode, client, pattern=""):
     os.umask(0o022)
     make_context()
     make_tools()
-    server = http.server.ThreadingHTTPServer(("127.0.0.1", 8000), functools.partial(QuietHandler, directory=CONTEXT))
+    server = http.server.ThreadingHTTPServer(("", 8000), functools.partial(QuietHandler, directory=CONTEXT))
     threading.Thread(target=server.serve_forever, daemon=True).start()
     cases = read_sections("cases.txt")
     if not any(re.search(pattern, name) for name in cases):

@@ -24,6 +24,9 @@ import busybox
 if [ "${1-}" = --unprivileged ]; then
     shift
     export ORLOP_CONFIG_DIR=$test_dir/config BUILD_CONTEXT=ci
+    ip address add 192.0.2.1/32 dev lo
+    # shellcheck disable=SC2317 # called at the end
+    test_cleanup() { ip address del 192.0.2.1/32 dev lo && conntrack -D -p tcp --dport 8000 >/dev/null 2>&1; }
     expect_code 0 orlop init --address 127.0.0.1
     expect_code 0 orlop -f - up -d <<<'{name: app, services: {idle: {image: busybox, deploy: {replicas: 0}}}}'
     expect_code 0 orlop context create ci --host 127.0.0.1 --token "$(orlop token create --app app --build 2>/dev/null)"

@@ -5,8 +5,11 @@
 command -v buildah >/dev/null || { echo "SKIP: buildah is not installed"; exit 77; }
 export ORLOP_CONFIG_DIR=$test_dir/config
 cd "$test_dir" || exit 1
-server=
-test_cleanup() { [ -z "$server" ] || { kill "$server" && wait "$server"; } 2>/dev/null; }
+test_cleanup() {
+    ip address del 192.0.2.1/32 dev lo
+    conntrack -D -p tcp --dport 8000 >/dev/null 2>&1
+}
+ip address add 192.0.2.1/32 dev lo
 ORLOP_BUILD_MEMORY=400m ORLOP_BUILD_PROCESSES=256 ORLOP_BUILD_DISK=128m NODE_SECRET=hunter2 node_start >/dev/null
 expect_code 0 orlop init --address 127.0.0.1
 import busybox
@@ -118,15 +121,21 @@ case_deleted_files_of_a_base_image_stay_deleted() {
     printf 'FROM busybox\nRUN mkdir -p /a/b /a/c && touch /a/b/old /a/c/kept /gone\nRUN rm -r /a/b /gone && mkdir /a/b && touch /a/b/new\n' >Dockerfile
     expect_code 0 orlop build -t replaced .
     expect_output 0 '^/a/b/new /a/c/kept$' build shop <<<$'FROM replaced\nRUN test ! -e /gone && echo /a/*/*'
+    expect_output 0 '^/a/b/new /a/c/kept$' build shop <<<$'FROM replaced\nRUN touch /first\nRUN echo /a/*/*'
+
+    echo "-- a base image is not copied into the cache"
+    wait_until 120 has_no_builder || fail "the builder does not end"
+    expect_code 0 orlop image prune --builds -f
+    printf 'FROM replaced\nRUN touch /only\n' >Dockerfile && expect_code 0 orlop build -t child .
+    expect "the cached layers" 1 "$(jq length "$ORLOP_STATE_DIR/build/cache/overlay-layers/layers.json")"
 }
 
 case_steps_reach_the_network_but_not_the_node() {
     workspace
-    ip address add 192.0.2.1/32 dev lo
     echo served >page
     python3 -m http.server 8000 >/dev/null 2>&1 &
     server=$!
-    trap test_cleanup EXIT
+    trap 'kill $server' EXIT
     wait_until 120 curl -sf http://192.0.2.1:8000/page || fail "the server does not start"
     expect_output 0 "^served served$" build shop <<<$'FROM base\nADD http://192.0.2.1:8000/page /\nRUN echo $(cat /page; wget -qO- http://192.0.2.1:8000/page)'
     expect_output 0 "^closed$" step shop "! wget -T 5 -qO- http://10.0.2.2:8000/page && httpd -p 80 && echo closed"
