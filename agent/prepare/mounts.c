@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/prepare/checkout.h"
 #include "agent/prepare/dirs.h"
 #include "agent/prepare/etc.h"
 #include "agent/prepare/microvm.h"
@@ -244,6 +245,8 @@ static int add_data(struct mounts *m, const Orlop__Mount *mount, const char *dir
     int r = str_empty(mount->source)
                 ? 0
                 : orphans_record_project_owner(m->in->paths, m->in->task, source, err);
+    if (r == 0 && mount->of_checkout && !m->unavailable)
+        r = checkout_update_volume(m, mount, dir, err);
     if (r < 0) return r;
     const struct prepare_bind how = {
         .source = source, .subpath = mount->subpath, .read_only = mount->read_only};
@@ -327,6 +330,7 @@ static int add_image(struct mounts *m, const Orlop__Mount *mount, struct err *er
     prepare_task_dir(m->in->paths, m->in->task->task, task);
     snprintf(scratch, sizeof scratch, "%s/scratch", task);
     const char *digest = m->out->images.v[++m->n_images];
+    if (mount->of_checkout) return 0; /* its volume is updated from it */
     int r = image_layers(m->in->images, digest, &layers, err);
     const struct prepare_layers how = {.layers = (const char *const *) layers.v,
                                        .n_layers = layers.n,

@@ -7,6 +7,7 @@
 #include "agent/network/firewall.h"
 #include "agent/network/view.h"
 #include "agent/prepare/apparmor.h"
+#include "agent/prepare/checkout.h"
 #include "agent/prepare/dirs.h"
 #include "agent/prepare/memory.h"
 #include "agent/session/internal.h"
@@ -14,6 +15,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/log.h"
 #include "proto/base/str.h"
+#include "proto/model/checkout_mount.h"
 #include "proto/model/disk_space.h"
 #include "proto/model/microvm.h"
 #include "proto/model/tenant.h"
@@ -137,6 +139,10 @@ static Orlop__TaskStatus **collect_statuses(struct asession *s, bool shared, str
         v[n]->resumed = prepare_memory_read_resume_result(&s->core->paths, t, why_not) ==
                         PREPARE_MEMORY_RESUMED;
         if (*why_not && !(v[n]->not_resumed = arena_strdup(a, why_not))) return NULL;
+        auto_free char *displaced = t->st && checkout_mount_is_in_service(t->st->spec->spec)
+                                        ? checkout_read_displaced_files(&s->core->paths, t->id)
+                                        : NULL;
+        if (displaced && !(v[n]->displaced_files = arena_strdup(a, displaced))) return NULL;
         v[n]->anonymous = prepare_has_anonymous_volumes(&s->core->paths, t->id);
         if (v[n]->anonymous && s->ops->report_anonymous) s->ops->report_anonymous(s->ctx, t, v[n]);
         if (limit) {

@@ -158,8 +158,10 @@ struct compose_project {
     struct cf_stored_file *stored_files;
     size_t n_stored_files;
     bool stored_fetched, lacks_variables;
-    bool name_is_guess;         /* `name:` could not be interpolated */
-    struct cf_node *inactive;   /* services whose profiles are not active */
+    bool survey; /* as in the options, which end with the load */
+    struct cf_node *missing_variables, *missing_files; /* maps without values; NULL: none */
+    bool name_is_guess;                                /* `name:` could not be interpolated */
+    struct cf_node *inactive;                          /* services whose profiles are not active */
     struct cf_node *unselected; /* those that compose_select() has left out; NULL: none */
     struct cf_node *unset;      /* unset variables already warned about */
     struct cf_node *variables; /* name -> struct compose_variable as a mapping; options.variables */
@@ -329,6 +331,9 @@ bool cf_dotenv_load_encrypted(struct compose_project *c, uint32_t file, const st
 bool cf_stored_fetch(struct compose_project *c, const char *app);
 /* The stored file that takes the place of the host path PATH, or NULL. */
 const struct cf_stored_file *cf_stored_find_file(struct compose_project *c, const char *path);
+void cf_note_missing_variable(struct compose_project *c, const char *name);
+/* True during a survey, if the file does not exist. It is then noted as missing. */
+bool cf_survey_lacks_file(struct compose_project *c, const char *path);
 /* Like cf_file_read. */
 int64_t cf_stored_open_env_file(struct compose_project *c, const struct cf_stored_file *stored,
                                 const struct cf_node *at);

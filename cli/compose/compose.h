@@ -66,6 +66,8 @@ struct compose_options {
     bool hide_host;         /* ignore `environ`, and let ${PWD} be "." */
     bool stay_in_directory; /* look for the Compose file only in the working directory */
     bool no_interpolate, no_path_resolution, no_env_resolution, no_consistency;
+    bool
+        survey; /* go on without missing variables, env files and secret files, to list all of them; the model is unusable */
     bool permissive; /* list refused keys as warnings and go on */
     bool variables;  /* only collect the referenced variables */
 };
@@ -103,6 +105,9 @@ void compose_freeze_writable_files(const struct compose_options *o);
 size_t compose_issues(const struct compose_project *p, const struct compose_issue **ret);
 /* Whether a variable or a file was missing that the cluster could store, so that the errors may be due to that. */
 bool compose_lacks_variables(const struct compose_project *p);
+/* List the unset variables that have no default, and after a survey the env and secret files that do not exist. -ENOMEM. */
+must_use int compose_missing_variables(const struct compose_project *p, struct strv *ret);
+must_use int compose_missing_files(const struct compose_project *p, struct strv *ret);
 /* "file:line:col: path: text", then the source line and a caret, like a compiler: each issue that
  * has not been printed before. */
 void compose_print_issues(struct compose_project *p, FILE *out);

@@ -101,6 +101,9 @@ static void note(struct interp *x, const char *name, char op, const char *word, 
     if (key && !cf_get(v, key)) cf_put(c, v, key, cf_new_str(c, cf_strndup(c, word, len), NULL));
 }
 
+/* Valid as a port, a number, a tag and a word. */
+static const char survey_value[] = "1";
+
 /* What is empty for want of it may be refused far from here. */
 static void say_unset(struct interp *x, const char *name, bool in_braces) {
     struct compose_project *c = x->c;
@@ -109,7 +112,9 @@ static void say_unset(struct interp *x, const char *name, bool in_braces) {
     if (x->note || !x->at || cf_get(c->unset, name)) return;
     cf_put(c, c->unset, name, cf_new(c, CF_NULL, NULL));
     /* Without braces, the name is probably the rest of a password. */
-    if (!in_braces && is_in_secret_file(x))
+    const bool may_be_secret = !in_braces && is_in_secret_file(x);
+    if (!may_be_secret) cf_note_missing_variable(c, name);
+    if (may_be_secret)
         cf_warn(c, x->at, "unset",
                 "the variable after a $ in line %u of %.200s is not set: using an empty string",
                 x->at->line, cf_file(c, x->at->file)->path);
@@ -119,6 +124,8 @@ static void say_unset(struct interp *x, const char *name, bool in_braces) {
 
 static bool missing(struct interp *x, const char *name, const char *message) {
     x->c->lacks_variables = true;
+    cf_note_missing_variable(x->c, name);
+    if (x->c->survey) return true;
     cf_issue(x->c, x->at, "interpolation-required", "required variable %s is missing a value%s%s",
              name, *message ? ": " : "", message);
     return false;
@@ -142,12 +149,14 @@ static bool braced(struct interp *x, const char *s, size_t n, struct cf_text *ou
         bool wanted =
             op == '+' ? set : !set; /* as a shell: else it may ask for what is not there */
         if ((wanted || x->note) && !word(x, s + at + 1, n - at - 1, &w)) return false;
-        if (op == '?' && !set && !x->note) return missing(x, name, w);
+        if (op == '?' && !set && !x->note && !missing(x, name, w)) return false;
+        if (op == '?' && !set && x->c->survey) value = survey_value;
         if (op != '?' && wanted) value = w;
     } else if (x->note) {
         note(x, name, 0, "", 0);
     } else if (!value) {
         say_unset(x, name, true);
+        if (x->c->survey) value = survey_value;
     }
     value = cf_utf8(x->c, name, value, x->at);
     if (value) cf_text_add(x->c, out, value, strlen(value));

@@ -189,6 +189,7 @@ int compose_load(const struct compose_options *o, struct compose_project **ret) 
         c->until_ns = clock__ns(CLOCK_THREAD_CPUTIME_ID) + (int64_t) o->time_ms * 1000000;
     c->permissive = o->permissive;
     c->uninterpolated = o->no_interpolate;
+    c->survey = o->survey;
     int r = cf_guard(c, load, NULL);
     cf_sort_issues(c);
     if (r < 0) cf_no_memory_issue(c);

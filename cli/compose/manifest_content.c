@@ -57,12 +57,14 @@ static void read_content(struct cf_manifest *m, Orlop__Content *o, const struct 
         file && is_secret ? cf_stored_find_file(m->c, file->s) : NULL;
     if (stored)
         set_data(m, o, stored->data, stored->len);
-    else if (file)
+    else if (file && !(is_secret && cf_survey_lacks_file(m->c, file->s)))
         read_file(m, o, file);
     if (content) set_data(m, o, content->s, strlen(content->s));
     const char *value = env ? cf_env_get(cf_file(m->c, env->file)->env, env->s) : NULL;
     if (value)
         set_data(m, o, value, strlen(value));
+    else if (env && m->c->survey)
+        cf_note_missing_variable(m->c, env->s);
     else if (env)
         cf_issue(m->c, env, "environment", "environment variable \"%.100s\" is not set", env->s);
 }

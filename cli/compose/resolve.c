@@ -49,7 +49,7 @@ static void read_env_file(struct compose_project *c, const struct cf_node *entry
     }
 
     const struct cf_node *additions = cf_stored_additions_to(c, path);
-    const bool must_exist = required && !additions;
+    const bool must_exist = required && !additions && !cf_survey_lacks_file(c, path);
     if (!read_one(c, entry, path, must_exist, "env-file", env, vars) && must_exist)
         c->lacks_variables = true;
     over(c, vars, additions);

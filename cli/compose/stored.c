@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 /* The variables and files that the cluster stores for the app. deploy/manual/variables.md has their precedence. */
+#include <errno.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "load.h"
+#include "proto/base/subpath.h"
 #include "proto/base/text.h"
 
 static struct cf_stored_file copy_file(struct compose_project *c, const Orlop__Variable *v) {
@@ -69,4 +72,39 @@ const struct cf_node *cf_stored_additions_to(struct compose_project *c, const ch
 
 bool compose_lacks_variables(const struct compose_project *c) {
     return c->lacks_variables;
+}
+
+/* --- what the cluster could store -------------------------------------------------------------- */
+
+static void add_name(struct compose_project *c, struct cf_node **names, const char *name) {
+    if (!*names) *names = cf_new(c, CF_MAP, NULL);
+    if (!cf_get(*names, name)) cf_put(c, *names, cf_strdup(c, name), cf_new(c, CF_NULL, NULL));
+}
+
+void cf_note_missing_variable(struct compose_project *c, const char *name) {
+    add_name(c, &c->missing_variables, name);
+}
+
+bool cf_survey_lacks_file(struct compose_project *c, const char *path) {
+    const char *full = c->survey && *path ? cf_path_expand(c, path) : NULL;
+    if (!full || access(full, F_OK) == 0 || errno != ENOENT) return false;
+
+    const char *inside = subpath_of(full, c->directory);
+    add_name(c, &c->missing_files, inside ? inside : path);
+    return true;
+}
+
+static int list_names(const struct cf_node *names, struct strv *ret) {
+    int r = 0;
+    for (uint32_t i = 0; r == 0 && names && i < names->n; i++)
+        r = strv_add(ret, names->entries[i].key);
+    return r;
+}
+
+int compose_missing_variables(const struct compose_project *c, struct strv *ret) {
+    return list_names(c->missing_variables, ret);
+}
+
+int compose_missing_files(const struct compose_project *c, struct strv *ret) {
+    return list_names(c->missing_files, ret);
 }

@@ -113,7 +113,7 @@ static int deploy(struct source_worker *w, Orlop__SourceResult *result, struct e
     orlop__commit__init(run->commit);
     run->result = rejected;
     int r = git_check_out(w, run->commit, err);
-    const bool unusable = r == -EFBIG || r == -ENOTSUP;
+    const bool unusable = r == -EFBIG;
     if (r == 0) r = deploy_checkout(w, run, err);
     if (r == -ESTALE) return r;
     if (r < 0) str_make_printable(run->error = need(arena_strdup(&w->arena, err->text)), "");
@@ -161,6 +161,8 @@ int local_node_run_source_job(void) {
     }
     auto_free uint8_t *packed = need(pb_pack(&result.base, &len));
     const bool sent = w.job && fd_write_all(STDOUT_FILENO, packed, len) == 0;
+    strv_fini(&w.unavailable.lfs_files);
+    strv_fini(&w.unavailable.submodules);
     buf_fini(&w.log);
     arena_fini(&w.arena);
     return sent ? EXIT_OK : cli_fail(EXIT_USAGE, "only the scheduler runs 'source --as-worker'");

@@ -7,6 +7,7 @@
 #include "proto/base/buf.h"
 #include "proto/codec/arena.h"
 #include "source.pb-c.h"
+#include "unavailable.h"
 
 #define WORKER_CHECKOUT "checkout" /* in the workspace, and in the root of a jail */
 
@@ -17,6 +18,7 @@ struct source_worker {
     bool log_cut;
     size_t step_start;   /* where the output of the last jail begins in the log */
     int64_t deadline_ms; /* monotonic */
+    struct unavailable unavailable;
 };
 
 /* Runs J with its errors, and its output unless J sets that, going to the log. While it runs, SERVE (may be NULL) is called
@@ -25,14 +27,14 @@ must_use int worker_run_jail(struct source_worker *w, struct jail j, int channel
                              bool (*serve)(struct source_worker *w, int channel), struct err *err);
 /* The start of the file FD, as valid UTF-8 in the arena. Control characters other than KEEP are replaced. */
 char *worker_read_printable_text(struct source_worker *w, int fd, size_t max, const char *keep);
-/* The first line from the last jail that contains one of WORDS, else its last line. In the arena. */
+/* For programs that have no other way to tell: the first line from the last jail that contains one of WORDS, else its last line. In the arena. */
 char *worker_find_error_in_log(struct source_worker *w, const char *const words[]);
 
 /* git.c. These return 0, or a negative errno with a message. */
 must_use int git_write_config_and_credentials(struct source_worker *w, struct err *err);
 must_use int git_resolve_remote_ref(struct source_worker *w, Orlop__SourceResult *ret,
                                     struct err *err);
-/* -EFBIG and -ENOTSUP: this commit cannot be checked out, and *RET may be empty. */
+/* Sets `unavailable`. -EFBIG: this commit cannot be checked out, and *RET may be empty. */
 must_use int git_check_out(struct source_worker *w, Orlop__Commit *ret, struct err *err);
 
 /* decrypt.c: the pipeline's side, as compose_options.decrypt, and the worker's side of their channel. */

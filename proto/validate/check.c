@@ -378,7 +378,7 @@ static int check_status(const Orlop__TaskStatus *t, struct err *err) {
         return err_say(err, -EINVAL, "task %s: unknown health %d", t->task, (int) t->health);
     if (strlen(t->reason) > CHECK_TEXT_MAX || strlen(t->health_output) > CHECK_TEXT_MAX ||
         strlen(t->last_end) > CHECK_TEXT_MAX || strlen(t->command) > CHECK_TEXT_MAX ||
-        strlen(t->not_resumed) > CHECK_TEXT_MAX)
+        strlen(t->not_resumed) > CHECK_TEXT_MAX || strlen(t->displaced_files) > CHECK_TEXT_MAX)
         return err_say(err, -EINVAL, "task %s: a status text exceeds %d bytes", t->task,
                        CHECK_TEXT_MAX);
     int r = check_status_ports(t->task, t->silent_ports, t->n_silent_ports, err);

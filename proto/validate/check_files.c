@@ -8,6 +8,8 @@
 #include "check.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/base/subpath.h"
+#include "proto/model/checkout_mount.h"
 #include "proto/model/value.h"
 
 static bool is_subpath(const char *s) {
@@ -36,6 +38,13 @@ static int check_bind(const Orlop__Mount *m, struct err *err) {
                          "bind mount %s: recursive: readonly requires read_only: true", m->target);
 }
 
+static bool is_valid_checkout_mount(const Orlop__Mount *m) {
+    if (m->kind == ORLOP__MOUNT__KIND__IMAGE)
+        return str_starts(m->target, CHECKOUT_MOUNT_FILES "/");
+    return m->kind == ORLOP__MOUNT__KIND__VOLUME && *m->source && subpath_is_clean(m->subpath) &&
+           subpath_of(m->subpath, CHECKOUT_MOUNT_DIRECTORY);
+}
+
 static int check_mount(const struct check_refs *refs, const Orlop__Mount *m, struct err *err) {
     int r = value_target(m->target, err);
     if (r < 0) return err_wrap(err, r, "mount target");
@@ -45,6 +54,8 @@ static int check_mount(const struct check_refs *refs, const Orlop__Mount *m, str
     if (*m->image_digest && m->kind != ORLOP__MOUNT__KIND__IMAGE && !refs->kept)
         return err_say(err, -EINVAL, "mount %s has an image digest but is not an image mount",
                        m->target);
+    if (m->of_checkout && !is_valid_checkout_mount(m))
+        return err_say(err, -EINVAL, "mount %s is not one of a Git source", m->target);
     switch (m->kind) {
     case ORLOP__MOUNT__KIND__VOLUME:
         if (*m->source && !map_get(&refs->volumes, m->source))

@@ -111,6 +111,21 @@ static void report_oom_kill(const struct subject *x, const struct task *t) {
                    state_task_name(t, name));
 }
 
+/* The container that has renamed the files may have failed since, and been rolled back. */
+static void check_displaced_files(const struct subject *x) {
+    enum { REPORTED_MS = 24 * 3600 * 1000 };
+    list_each (it, &x->svc->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        if (!*t->more->displaced_files || !t->node || x->to->now_ms - t->created_ms > REPORTED_MS)
+            continue;
+        problem_report(
+            x->to, finding_of(x, PROBLEM_FILES_DISPLACED),
+            "a commit has replaced files that the app had changed; its versions are now %s on %s",
+            t->more->displaced_files, t->node->name);
+        return;
+    }
+}
+
 static void check_containers(const struct subject *x, const struct replicas *r) {
     char name[STATE_NAME_MAX];
     const struct task *t = r->looping;
@@ -121,6 +136,7 @@ static void check_containers(const struct subject *x, const struct replicas *r) 
                                                                   : t->more->late_crashes,
                        *t->more->last_end ? ", last: " : "", t->more->last_end);
     if (r->oom) report_oom_kill(x, r->oom);
+    check_displaced_files(x);
     if (r->impaired)
         problem_report(x->to, finding_with_startup_delay(x, PROBLEM_IMPAIRED), "%s: %s",
                        state_task_name(r->impaired, name), r->impaired->status.reason);

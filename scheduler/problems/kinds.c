@@ -127,6 +127,9 @@ const struct problem_def problem_defs[PROBLEM__KINDS] = {
                                "sync APP`"},
     [PROBLEM_SOURCE_STALE] = {"source.stale", PROBLEM_WARNING,
                               "find the sources that are slow in `orlop source ls`"},
+    [PROBLEM_FILES_DISPLACED] =
+        {"source.files_displaced", PROBLEM_WARNING,
+         "copy what the app still needs from the renamed files, and commit it"},
     [PROBLEM_SOURCE_REJECTED] =
         {"source.rejected", PROBLEM_WARNING,
          "read `orlop source logs APP` and push a fix, or retry with `orlop "

@@ -5,6 +5,7 @@
 
 #include "policy.h"
 #include "proto/base/str.h"
+#include "proto/model/checkout_mount.h"
 #include "proto/model/state_version.h"
 
 static const Orlop__Tenant *owner_of(const struct state *s, const struct spec_service *def) {
@@ -63,6 +64,12 @@ int node_support_check(const struct node *n, const struct spec_service *def, str
                        def->def->name, n->name);
     if (*def->def->sandbox && !gated_node_supports(GATED_SANDBOXES, has->rules))
         return err_say(why, -ENOSPC, "node %s does not support sandboxes: upgrade it", n->name);
+    if (checkout_mount_is_in_service(def->def) &&
+        !gated_node_supports(GATED_CHECKOUT_MOUNTS, has->rules))
+        return err_say(
+            why, -ENOSPC,
+            "%s has a writable relative mount, which node %s does not support: upgrade it",
+            def->def->name, n->name);
     if (*def->def->kernel && !has_guest_kernel(has, def->def->kernel))
         return err_say(why, -ENOSPC, "%s needs the guest kernel %.64s, which node %s does not have",
                        def->def->name, def->def->kernel, n->name);

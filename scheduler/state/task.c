@@ -13,7 +13,8 @@ static char empty_text[] = "";
 static const struct task_more no_more = {.orders = ORLOP__TASK_ORDERS__INIT,
                                          .health_output = empty_text,
                                          .last_end = empty_text,
-                                         .not_resumed = empty_text};
+                                         .not_resumed = empty_text,
+                                         .displaced_files = empty_text};
 
 /* --- the container's id ---------------------------------------------------------------------- */
 
@@ -72,6 +73,7 @@ void task_export_status(const struct task *t, Orlop__TaskStatus *ret) {
     ret->last_end = more->last_end;
     ret->resumed = more->resumed;
     ret->not_resumed = more->not_resumed;
+    ret->displaced_files = more->displaced_files;
     ret->last_exit_known = more->last_exit_known;
     ret->last_exit_code = more->last_exit_code;
     ret->late_crashes = more->late_crashes;
@@ -129,6 +131,7 @@ void task__fini(struct task *t) {
     free_text(t->more->health_output);
     free_text(t->more->last_end);
     free_text(t->more->not_resumed);
+    free_text(t->more->displaced_files);
     mem_free(t->more->devices);
     if (t->more != &no_more) mem_free(task__ensure_rare_fields(t));
     if (t->addresses != &t->only_address) mem_free(t->addresses);
@@ -167,7 +170,8 @@ static uint8_t copy_ports(uint32_t to[static LIMIT_STATUS_PORTS], const uint32_t
 static bool has_rare_fields(const Orlop__TaskStatus *m) {
     return m->signal || m->n_silent_ports || m->n_heard_ports || !str_empty(m->health_output) ||
            !str_empty(m->last_end) || m->last_exit_known || m->last_exit_code ||
-           m->last_ended_unix_ms || m->late_crashes || m->resumed || !str_empty(m->not_resumed);
+           m->last_ended_unix_ms || m->late_crashes || m->resumed || !str_empty(m->not_resumed) ||
+           !str_empty(m->displaced_files);
 }
 
 static int set_rare_fields(struct task *t, const Orlop__TaskStatus *from) {
@@ -185,6 +189,7 @@ static int set_rare_fields(struct task *t, const Orlop__TaskStatus *from) {
     to->resumed = from->resumed;
     int r = set_text(&to->health_output, from->health_output);
     if (r == 0) r = set_text(&to->not_resumed, from->not_resumed);
+    if (r == 0) r = set_text(&to->displaced_files, from->displaced_files);
     return r < 0 ? r : set_text(&to->last_end, from->last_end);
 }
 

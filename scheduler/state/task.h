@@ -47,7 +47,7 @@ struct task_more {
     struct task_devices *devices;  /* NULL unless it has devices or generic resources */
     /* Output of the last failed health check; how the previous attempt ended; why it did not
      * resume from a memory snapshot. */
-    char *health_output, *last_end, *not_resumed;
+    char *health_output, *last_end, *not_resumed, *displaced_files;
     uint32_t late_crashes;
     int64_t last_ended_unix_ms;
     int32_t signal, last_exit_code;

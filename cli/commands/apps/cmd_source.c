@@ -74,6 +74,51 @@ static bool awaits_promotion(const Orlop__SourceInfo *m) {
     return m->settings && m->settings->promote_only && str_eq(m->state, "waiting");
 }
 
+static void print_next_steps(const char *app, const Orlop__SourceRun *run, bool needs_approval,
+                             bool needs_login) {
+    if (run->n_missing_variables) {
+        fprintf(
+            stderr,
+            "Store the variables with `orlop -p %s env import FILE`, or:\n    orlop -p %s env set",
+            app, app);
+        for (size_t i = 0; i < run->n_missing_variables; i++)
+            fprintf(stderr, " %s=...", render_printable(run->missing_variables[i]));
+        fputc('\n', stderr);
+    }
+    if (needs_login)
+        render_message(
+            "After logging in, repeat 'orlop source add' with --replace and --registry HOST");
+
+    if (needs_approval)
+        render_message("Review it, then run: orlop source sync %s --approve %s", app,
+                       run->commit->id);
+    else if (run->n_missing_variables)
+        render_message("Then run: orlop source sync %s --redeploy", app);
+    else if (!needs_login)
+        render_message("'orlop source logs %s' shows the output, and 'orlop source sync %s "
+                       "--redeploy' tries again",
+                       app, app);
+}
+
+/* An older scheduler gives only the first reason, as the detail. */
+static int report_rejection(Orlop__SourceInfo *m) {
+    const Orlop__SourceRun *run = m->last;
+    bool needs_login = strstr(m->detail, SOURCE_NEEDS_LOGIN);
+    if (run->n_errors > 1) {
+        (void) cli_fail(EXIT_MANIFEST, "commit %.7s of %s was rejected:", run->commit->id, m->app);
+        for (size_t i = 0; i < run->n_errors; i++) {
+            render_message("  - %s", render_printable(run->errors[i]));
+            needs_login |= strstr(run->errors[i], SOURCE_NEEDS_LOGIN) != NULL;
+        }
+    } else {
+        (void) cli_fail(EXIT_MANIFEST, "commit %.7s of %s was rejected: %s", run->commit->id,
+                        m->app, render_printable(m->detail));
+    }
+    print_next_steps(m->app, run, run->needs_approval || strstr(m->detail, SOURCE_NEEDS_APPROVAL),
+                     needs_login);
+    return EXIT_MANIFEST;
+}
+
 int source_report_sync(Orlop__SourceInfo *m) {
     const char *app = render_printable(m->app);
     const Orlop__SourceRun *last = m->last;
@@ -100,16 +145,7 @@ int source_report_sync(Orlop__SourceInfo *m) {
                str_eq(last->result, "unchanged") ? "the same as" : "written as", last->revision);
         return EXIT_OK;
     }
-    (void) cli_fail(EXIT_MANIFEST, "commit %.7s of %s was rejected: %s", id, app,
-                    render_printable(m->detail));
-    if (strstr(m->detail, SOURCE_NEEDS_APPROVAL))
-        render_message("Review it, then run: orlop source sync %s --approve %s", app, id);
-    else if (strstr(m->detail, SOURCE_NEEDS_LOGIN))
-        render_message(
-            "After logging in, repeat 'orlop source add' with --replace and --registry HOST");
-    else
-        render_message("'orlop source logs %s' shows the output", app);
-    return EXIT_MANIFEST;
+    return report_rejection(m);
 }
 
 int source_sync_and_report(struct client *c, const Orlop__SourceSyncRequest *q) {
@@ -183,8 +219,11 @@ static void print_commit_deploy_log(Orlop__SourceRun *m) {
     printf("Result:  %s at %.19sZ", render_printable(m->result),
            duration_stamp(m->time_unix_ms * 1000000, stamp));
     if (m->revision) printf(", revision %" PRIu64, m->revision);
+    printf("%s%s\n", *m->error ? ": " : "", render_printable(m->error));
+    for (size_t i = 1; i < m->n_errors; i++)
+        printf("Also:    %s\n", render_printable(m->errors[i]));
     str_make_printable(m->log, "\n\t");
-    printf("%s%s\n\n%s", *m->error ? ": " : "", render_printable(m->error), m->log);
+    printf("\n%s", m->log);
 }
 
 static int source_logs(struct cli *cli, int argc, char **argv) {

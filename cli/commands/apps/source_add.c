@@ -2,11 +2,14 @@
 #include <ctype.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "cli/client/state_version.h"
 #include "cli/core/args.h"
 #include "cli/core/quantity.h"
+#include "cli/core/ssh_files.h"
 #include "cli/images/image_pull.h"
+#include "cli/output/prompt.h"
 #include "cli/output/render.h"
 #include "env_import.h"
 #include "proto/base/fd.h"
@@ -48,6 +51,25 @@ static int read_credential(const char *path, bool one_line, struct arena *a, cha
     if (!len) return cli_fail(EXIT_USAGE, "%s is empty", one_line ? "the token" : path);
     if (!one_line) to[len] = '\n';
     return 0;
+}
+
+static int read_ssh_file(const char *path, const char *(*repair)(const char *text, struct buf *ret),
+                         struct arena *a, char **ret) {
+    const int r = read_credential(path, false, a, ret);
+    if (r || !path) return r;
+
+    struct buf text;
+    buf_init(&text, (size_t) 2 * SOURCE_CREDENTIAL_MAX);
+    const char *defect = repair(*ret, &text);
+    if (!defect) *ret = need(arena_strdup(a, buf_str(&text)));
+    buf_fini(&text);
+    return defect ? cli_fail(EXIT_USAGE, "%s %s", path, defect) : 0;
+}
+
+static int read_ca(const char *path, struct arena *a, char **ret) {
+    const int r = read_credential(path, false, a, ret);
+    if (r || !path || strstr(*ret, "CERTIFICATE-----")) return r;
+    return cli_fail(EXIT_USAGE, "%s is not a certificate in PEM format", path);
 }
 
 static int read_registry_logins(const struct strv *registries, struct arena *a,
@@ -118,6 +140,28 @@ static int store_variables(struct client *c, const Orlop__SourceAddRequest *add,
     return r;
 }
 
+static void keep_connection(void *client) {
+    (void) client_wait(client, 0);
+}
+
+static int sync_and_offer_approval(struct client *c, Orlop__SourceSyncRequest *q) {
+    enum { IDLE_MS = 1000 };
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    Orlop__SourceInfo *m;
+    int r = client_call(c, ORLOP__SOURCE_METHOD__SOURCE_SYNC, q, &a, &m);
+    if (r) return r;
+
+    r = source_report_sync(m);
+    const bool needs_only_approval =
+        r == EXIT_MANIFEST && m->last->needs_approval && m->last->n_errors == 1;
+    if (!needs_only_approval || !isatty(STDIN_FILENO) || !isatty(STDERR_FILENO)) return r;
+
+    render_message("You can approve commit %.7s now.", m->last->commit->id);
+    if (prompt_confirm(keep_connection, c, IDLE_MS)) return r;
+    q->approve = m->last->commit->id;
+    return source_sync_and_report(c, q);
+}
+
 static int add_source_and_sync(struct cli *cli, Orlop__SourceAddRequest *q, bool waits,
                                uint32_t timeout_s) {
     Orlop__SourceSyncRequest sync = ORLOP__SOURCE_SYNC_REQUEST__INIT;
@@ -150,7 +194,7 @@ static int add_source_and_sync(struct cli *cli, Orlop__SourceAddRequest *q, bool
                        sync.app);
         return 0;
     }
-    return waits ? source_sync_and_report(c, &sync) : 0;
+    return waits ? sync_and_offer_approval(c, &sync) : 0;
 }
 
 int source_add(struct cli *cli, int argc, char **argv) {
@@ -222,11 +266,13 @@ int source_add(struct cli *cli, int argc, char **argv) {
     q.settings = &m;
     q.credentials = &secrets;
     q.replace = replace;
-    r = read_credential(key, false, &a, &secrets.ssh_key);
-    if (!r) r = read_credential(token, true, &a, &secrets.token);
-    if (!r) r = read_credential(status_token, true, &a, &secrets.status_token);
-    if (!r) r = read_credential(hosts, false, &a, &secrets.known_hosts);
-    if (!r) r = read_credential(ca, false, &a, &secrets.ca);
-    if (!r) r = read_registry_logins(&registries, &a, &secrets);
+    /* Each of them reports its own defect. */
+    const int codes[] = {read_ssh_file(key, ssh_files_read_private_key, &a, &secrets.ssh_key),
+                         read_ssh_file(hosts, ssh_files_read_known_hosts, &a, &secrets.known_hosts),
+                         read_credential(token, true, &a, &secrets.token),
+                         read_credential(status_token, true, &a, &secrets.status_token),
+                         read_ca(ca, &a, &secrets.ca),
+                         read_registry_logins(&registries, &a, &secrets)};
+    for (size_t i = 0; !r && i < array_len(codes); i++) r = codes[i];
     return r ? r : add_source_and_sync(cli, &q, !detach, timeout_s);
 }

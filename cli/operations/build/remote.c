@@ -25,7 +25,10 @@ struct remote {
     const Orlop__BuildNode *node;
     struct file_tree files;
     struct build_channel channel;
-    char *digest; /* of the result */
+    char *digest;              /* of the result */
+    struct build_reuse *reuse; /* only for a Git source, as is the next */
+    Orlop__SourceBuild *record;
+    bool is_reused;
 };
 
 /* ---- the builder's requests; each function returns an exit code ---- */
@@ -103,6 +106,7 @@ static int resolve_and_send_base_image(struct remote *r, char *name, struct aren
     if (!str_eq(m->arch, r->node->arch))
         return cli_fail(EXIT_FAILED, "the base image %s is for %s, but the build is for %s", name,
                         m->arch, r->node->arch);
+    if (r->reuse) build_reuse_add_base_image(r->reuse, r->record, name, m->digest);
     f.what_case = ORLOP__BUILD_FRAME__WHAT_DIGEST;
     f.digest = m->digest;
     (void) !build_channel_send(&r->channel, &f);
@@ -180,6 +184,10 @@ static int run_remote_build(struct remote *r) {
     /* The scan can take long and does not run the event loop, so it precedes the first request. */
     if (build_spec_from_compose(r->what, &r->files, &spec, &err) < 0)
         return cli_fail(EXIT_FAILED, "%s: %s", r->what->image, err.text);
+    if (r->reuse) r->record = build_reuse_begin(r->reuse, r->what, &spec);
+    r->is_reused = r->reuse && build_reuse_try(r->reuse, r->client, r->what, r->record);
+    if (r->is_reused) return 0;
+
     int code = choose_node(r);
     if (code) return code;
     if (!r->quiet) render_message("%s: building on %s", spec.image, r->node->name);
@@ -193,15 +201,19 @@ static int run_remote_build(struct remote *r) {
     if (code) node_programs_warn_missing(r->client, r->node->name, PROGRAMS_FOR_BUILDS);
     if (!code) code = tag_image_in_cluster(r, spec.image);
     for (size_t i = 0; !code && i < spec.n_tags; i++) code = tag_image_in_cluster(r, spec.tags[i]);
+    if (!code && r->reuse) build_reuse_finish(r->reuse, r->record, r->digest);
     return code;
 }
 
-int build_remote(struct client *c, const struct compose_build *b, bool quiet, bool print_digest) {
-    struct remote r = {.client = c, .what = b, .quiet = quiet};
+int build_remote(struct client *c, const struct compose_build *b, struct build_reuse *reuse,
+                 bool quiet, bool print_digest) {
+    struct remote r = {.client = c, .what = b, .quiet = quiet, .reuse = reuse};
     char size[RENDER_BYTES_MAX];
     file_tree_init(&r.files);
     int code = run_remote_build(&r);
-    if (!code && !quiet)
+    if (r.is_reused)
+        fprintf(stderr, "%s: kept, because its inputs have not changed\n", b->image);
+    else if (!code && !quiet)
         fprintf(stderr, "%s: built (%s sent)\n", b->image,
                 render_bytes(r.channel.sent_bytes, size));
     if (!code && print_digest && r.digest) puts(r.digest);

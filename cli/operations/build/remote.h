@@ -5,11 +5,13 @@
 #define ORLOP_CLI_OPERATIONS_BUILD_REMOTE_H
 
 #include "build_service.h"
+#include "reuse.h"
 
 enum { BUILD_REMOTE_UNSUPPORTED = -1 };
 
-/* Returns an exit code after printing any error, or BUILD_REMOTE_UNSUPPORTED if the cluster's release is too old. */
-must_use int build_remote(struct client *c, const struct compose_build *b, bool quiet,
-                          bool print_digest);
+/* Returns an exit code after printing any error, or BUILD_REMOTE_UNSUPPORTED if the cluster's release is too old.
+ * REUSE may be NULL. */
+must_use int build_remote(struct client *c, const struct compose_build *b,
+                          struct build_reuse *reuse, bool quiet, bool print_digest);
 
 #endif

@@ -44,15 +44,16 @@ static int report_missing(const struct provider *p, const char *path, char *imag
     if (p->how->origin) path = p->how->origin;
     print_compose_file_location(p, path);
     str_make_printable(image, "");
-    if (*lost_on)
-        fprintf(stderr, "%s: image '%s' was only on %s, which is unreachable", path, image,
-                lost_on);
-    else
-        fprintf(stderr, "%s: no such image '%s'", path, image);
-    if (names_non_hub_registry(image)) /* the registry's error is already printed */
-        fputs(", and it was not pulled\n", stderr);
-    else
-        fprintf(stderr, ": import it with 'orlop image import FILE %s'\n", image);
+    auto_free char *fact = need(
+        *lost_on ? mem_printf("image '%s' was only on %s, which is unreachable", image, lost_on)
+                 : mem_printf("no such image '%s'", image));
+    /* The error of another registry than Docker Hub is already printed. */
+    auto_free char *text = need(
+        names_non_hub_registry(image)
+            ? mem_printf("%s: %s, and it was not pulled", path, fact)
+            : mem_printf("%s: %s: import it with 'orlop image import FILE %s'", path, fact, image));
+    fprintf(stderr, "%s\n", text);
+    cli_note_error(text);
     return EXIT_MANIFEST;
 }
 

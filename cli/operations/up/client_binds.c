@@ -15,13 +15,14 @@
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/model/bind_image.h"
+#include "proto/model/checkout_mount.h"
 #include "proto/model/standby.h"
 #include "proto/platform/os.h"
 #include "runtime/fs/tar.h"
 #include "runtime/fs/tree.h"
 #include "tar_digest.h"
 
-static char subpath[] = "files";
+static char subpath[] = CHECKOUT_MOUNT_IMAGE_PATH;
 
 struct bind_digests {
     char layer[FILES_HEX];
@@ -43,6 +44,7 @@ static const char *client_side_bind_source(const struct app_images *how, const O
     char context[CONTEXT_NAME_MAX];
     if (m->kind != ORLOP__MOUNT__KIND__BIND || (how->only->n && !strv_has(how->only, s->name)))
         return NULL;
+    if (m->of_checkout) return m->source;
 
     const bool is_remote = context_current(how->cli, context) ||
                            client_acts_for_tenant(how->client) || how->cli->commit;
@@ -175,6 +177,7 @@ static void convert_bind_to_image_mount(const Orlop__App *app, Orlop__Mount *m, 
                                         struct arena *a) {
     auto_free char *key = need(mem_printf("%s/%s", app->name, source));
     char hex[FILES_HEX], *target = m->target;
+    const bool of_checkout = m->of_checkout;
     files_sha256(key, strlen(key), hex);
     auto_free char *name = need(mem_printf(BIND_IMAGE_PREFIX "%.16s", hex));
     orlop__mount__init(m);
@@ -183,6 +186,7 @@ static void convert_bind_to_image_mount(const Orlop__App *app, Orlop__Mount *m, 
     m->target = target;
     m->subpath = subpath;
     m->read_only = true;
+    m->of_checkout = of_checkout;
 }
 
 static int upload_bind_as_image(const struct app_images *how, const Orlop__App *app,
@@ -196,7 +200,7 @@ static int upload_bind_as_image(const struct app_images *how, const Orlop__App *
         return cli_fail(tar < 0 ? EXIT_FAILED : cli_exit_of(r), "cannot send the bind mount %s: %s",
                         source, err.text);
     if (*m->image_digest || how->dry_run) return 0;
-    if (!how->quiet) render_message("%s: sending a read-only copy", source);
+    if (!how->quiet && !m->of_checkout) render_message("%s: sending a read-only copy", source);
     auto_free char *path = need(mem_printf(OS_FD_PATH, tar));
     m->image_digest = need(arena_alloc(a, IMPORT_DIGEST_MAX));
     return image_import_built_result(how->client, path, m->source, m->image_digest, NULL);
@@ -213,11 +217,10 @@ static int upload_or_keep_node_path(const struct app_images *how, const Orlop__A
     if (!deployed && can_upload_as_copy(app, m))
         return upload_bind_as_image(how, app, m, source, a);
     if (how->cli->commit)
-        return cli_fail(
-            EXIT_MANIFEST,
-            "the bind mount %s is writable or not in the repository, and the checkout "
-            "is deleted after the deployment: add ':ro', or use a named volume for data",
-            source);
+        return cli_fail(EXIT_MANIFEST,
+                        "the bind mount %s is outside the repository; use a path in it, an "
+                        "absolute path or a named volume",
+                        source);
     if (!deployed) m->create_host_path = false;
     if (!how->quiet)
         render_message("orlop: warning: the bind mount %s is not sent from this machine: %s %s",

@@ -109,6 +109,13 @@ static int spawn_worker(struct source_job *j, const Orlop__SourceJob *m, struct 
     return r < 0 ? err_set(err, r, "cannot start %s", path) : 0;
 }
 
+static void add_earlier_builds(Orlop__SourceJob *job, const Orlop__StoredSource *source) {
+    for (size_t i = 0; i < source->n_runs && !job->n_earlier_builds; i++) {
+        job->earlier_builds = source->runs[i]->builds;
+        job->n_earlier_builds = source->runs[i]->n_builds;
+    }
+}
+
 static int start_worker(struct source_job *j, const struct source_job_options *o, struct err *err) {
     char directory[PATHS_FULL_MAX], mount_point[PATHS_FULL_MAX];
     struct source_age_keys keys;
@@ -132,6 +139,7 @@ static int start_worker(struct source_job *j, const struct source_job_options *o
         m.sha256 = strlen(o->head) == 64;
         m.promotion = (void *) (uintptr_t) o->promotion;
         m.dry_run = o->dry_run;
+        add_earlier_builds(&m, o->source);
         m.socket = socket;
         m.age_key = keys.identities;
         m.variables = (void *) (uintptr_t) variables_find(&j->sched->state, app);

@@ -205,6 +205,7 @@ void poller_describe(struct sched *s, const Orlop__StoredSource *m,
     if (!m->n_runs) return;
     storage->last = *m->runs[0];
     storage->last.log = no_log;
+    storage->last.n_builds = 0;
     out->last = &storage->last;
 }
 
@@ -437,6 +438,10 @@ static void on_deployed(void *ctx, Orlop__SourceResult *result) {
     w->head[ID_MAX - 1] = *w->error = '\0';
     /* An older scheduler would store the field without knowing it. */
     if (w->sched->state.rules < RULES_SOPS_SETTINGS) result->run->sops_values_differ = false;
+    if (w->sched->state.rules < RULES_SOURCE_REPORTS) {
+        result->run->n_errors = result->run->n_missing_variables = result->run->n_builds = 0;
+        result->run->needs_approval = false;
+    }
     log_info("source.run", "app=%s commit=%s result=%s", w->app, w->head, result->run->result);
     propose_source_progress(w, result, on_run_logged);
 }

@@ -205,7 +205,7 @@ case_rights_of_a_deploy_token() {
     compose 4 'image: private' && push "an imported image"
     expect_output 3 "built or imported" orlop source sync limited
     echo 'FROM busybox' >Dockerfile && compose 4 'image: built, build: .' && push build
-    expect_output 3 "runs as root.*--allow-build" orlop source sync limited
+    expect_output 3 "replace and --build" orlop source sync limited
     serves limited 3
     finish limited
 }
@@ -219,8 +219,7 @@ case_nothing_leaves_the_checkout() {
     compose 2 "env_file: ../../../..$test_dir/outside.env" && rejected relative outside.env
     ln -s "$test_dir/outside.env" link && compose 2 'env_file: link' && rejected "symbolic link" link
     compose 2 && echo "include: [$test_dir/outside.yaml]" >>compose.yaml && rejected include outside.yaml
-    mkdir data && touch data/file && compose 2 'volumes: ["./data:/data"]' && rejected "data in the checkout" "volume"
-    compose 2 && echo '*.bin filter=lfs' >.gitattributes && touch large.bin && rejected lfs "LFS"
+    compose 2 'volumes: ["../etc:/data"]' && rejected "a mount above the checkout" "outside the repository"
     serves paths 1
     finish paths
 }
