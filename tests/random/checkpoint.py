@@ -7,6 +7,7 @@ import app
 import diverged
 import failovers
 import reports
+import side_apps
 from history import Probe, Request, Span, Unmet
 from world import World
 
@@ -91,6 +92,8 @@ async def status_complaints(world: World, tolerated: tuple[str, ...]) -> Complai
         tolerated += ("route.",)
     if {"cordoned", "drained"} & set(world.circumstances()):
         tolerated += ("standby.missing", "standby.no_room")  # that node may be the standby
+    if not world.failures:
+        await side_apps.remove(world)
     if world.has_source:
         tolerated += ("source.",)
     if world.history.divergences:

@@ -14,7 +14,7 @@ NOT_STEPS = {
     "node demote": "the failures assume that every node is a scheduler",
     "backup restore": "it is the older form of `restore --cluster`, which is a step",
     "node add, node upgrade": "they need SSH servers and release packages",
-    "build, image build": "a build costs more CPU time than a whole run, and then deploys like any other release",
+    "build, image build": "the step `promote` builds through a source, and the result deploys like any other release",
     "pull, push, login, logout, image pull, image push": "they need a registry",
     "migrate": "it needs a Docker daemon",
     "route retry": "it needs an ACME server, and the app's route is plain HTTP",
@@ -33,6 +33,5 @@ NOT_STEPS = {
     "token rm, ca revoke, user revoke, dashboard": "they change users' access, and the operator uses the nodes' local sockets",
     "context create, context use, context rm, context export, context import": "they configure remote clients",
     "source key": "it only creates or replaces keys, and the app has no encrypted files",
-    "promote": "a run has only one app with a source",
     "webhook add, webhook create, webhook rm, silence add, silence rm": "they change nothing that the app's clients see",
 }

@@ -68,6 +68,7 @@ class World:
         self.replaced: tuple[Copy, str] | None = None  # what the last restore has kept, and its scope
         self.repository = ""  # the arguments that name it
         self.has_source = False  # a failure may have kept the step from removing it
+        self.side_apps: set[str] = set()  # likewise
         self.sandbox = ""  # its ID
         self.sandbox_rows: set[str] = set()  # that it has acknowledged
         self.variables: dict[str, bool] = {}  # whether each exists, after its last acknowledged change

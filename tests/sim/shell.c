@@ -20,6 +20,7 @@
 #include "agent/network/probes.h"
 #include "agent/network/view.h"
 #include "agent/prepare/cgroup_name.h"
+#include "agent/prepare/checkout.h"
 #include "agent/prepare/cleanup.h"
 #include "agent/prepare/memory.h"
 #include "agent/prepare/mounts.h"
@@ -114,6 +115,12 @@ enum prepare_memory prepare_memory_read_resume_result(const struct paths *p, con
     (void) t;
     *why_not = 0;
     return PREPARE_MEMORY_UNKNOWN;
+}
+
+char *checkout_read_displaced_files(const struct paths *p, const char *task) {
+    (void) p;
+    (void) task;
+    return NULL;
 }
 
 bool prepare_has_anonymous_volumes(const struct paths *p, const char *task) {

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Production gets the commit and images that staging has accepted, with its own variables, route and data, while the node that
+# Production gets the commit and images that staging has built without root and accepted, with its own variables, route and data, while the node that
 # built them is down. No request fails.
 # shellcheck source=tests/lib/cluster.sh
 . "$(dirname "$0")/../../lib/cluster.sh"
@@ -48,13 +48,14 @@ echo "== staging"
 release 1
 first=$commit
 expect_code 0 ask -p staging env set HOST=staging.test GREETING=testing NODE="m$at"
-expect_code 0 add staging --allow-build
+expect_code 0 ask node label "m$builder" orlop.builder=true
+expect_output 0 "building on m$builder" add staging --build --base-image busybox
 expect_code 0 ask source sync staging --wait
 expect "the commit's variable" "${first:0:7}" "$(setting staging COMMIT)"
 
 echo "== what cannot be promoted"
 expect_output 5 'source add shop URL --promote-only' ask promote staging shop
-expect_output 2 'neither builds' add shop --promote-only --allow-build
+expect_output 2 'neither builds' add shop --promote-only --build
 expect_output 0 "nothing is deployed until" add shop --promote-only
 expect_match "the state" '^waiting .*orlop promote' "$(state shop)"
 expect_output 1 'nothing was promoted to shop yet' ask source sync shop --redeploy

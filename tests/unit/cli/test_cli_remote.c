@@ -144,11 +144,11 @@ static void test_mirror_rejects_invalid_listings(void **state) {
 }
 
 static void test_build_node_has_the_architecture_of_the_eligible_nodes(void **state) {
-    struct build_candidate v[] = {{"a", "amd64", true, false, true, true},
-                                  {"c", "amd64", false, true, true, true},
-                                  {"b", "amd64", false, true, true, true},
-                                  {"d", "arm64", false, false, true, true},
-                                  {"e", "arm64", false, false, true, true}};
+    struct build_candidate v[] = {{"a", "amd64", true, false, true, true, false, false},
+                                  {"c", "amd64", false, true, true, true, false, false},
+                                  {"b", "amd64", false, true, true, true, false, false},
+                                  {"d", "arm64", false, false, true, true, false, false},
+                                  {"e", "arm64", false, false, true, true, false, false}};
     (void) state;
     assert_int_equal(builds_pick_candidate(v, 5, NULL), 2);
     v[2].active = false;
@@ -160,6 +160,22 @@ static void test_build_node_has_the_architecture_of_the_eligible_nodes(void **st
     v[0].eligible = false;
     assert_int_equal(builds_pick_candidate(v, 5, NULL), 4);
     assert_int_equal(builds_pick_candidate(v, 4, NULL), -ENODEV);
+}
+
+static void test_build_without_root_prefers_a_designated_node(void **state) {
+    struct build_candidate v[] = {
+        {.name = "a", .arch = "amd64", .eligible = true, .scheduler = true, .connected = true},
+        {.name = "b", .arch = "amd64", .eligible = true, .connected = true},
+        {.name = "c", .arch = "amd64", .connected = true, .designated = true},
+        {.name = "d", .arch = "arm64", .connected = true, .designated = true}};
+    (void) state;
+    assert_int_equal(builds_pick_candidate(v, 4, NULL), 2);
+    v[2].connected = false;
+    assert_int_equal(builds_pick_candidate(v, 4, NULL), 0);
+    v[0].unsupported = true;
+    assert_int_equal(builds_pick_candidate(v, 4, NULL), -EAGAIN);
+    v[2].unsupported = true;
+    assert_int_equal(builds_pick_candidate(v, 4, NULL), -ENOTSUP);
 }
 
 static void test_ssh_url_never_yields_an_option_or_shell_syntax(void **state) {
@@ -226,6 +242,7 @@ int main(void) {
         cmocka_unit_test(test_excluded_directory_is_sent_only_for_an_exception),
         cmocka_unit_test(test_mirror_rejects_invalid_listings),
         cmocka_unit_test(test_build_node_has_the_architecture_of_the_eligible_nodes),
+        cmocka_unit_test(test_build_without_root_prefers_a_designated_node),
         cmocka_unit_test(test_ssh_url_never_yields_an_option_or_shell_syntax),
         cmocka_unit_test(test_damaged_deploy_token_writes_nothing),
         cmocka_unit_test(test_release_is_chosen_by_architecture_and_verified),
