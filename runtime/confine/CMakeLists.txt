@@ -8,4 +8,4 @@ add_library(orlop_confine_devices STATIC devices.c)
 target_link_libraries(orlop_confine_devices PUBLIC orlop_base PRIVATE orlop_cgroup)
 
 add_library(orlop_confine_builder STATIC builder.c)
-target_link_libraries(orlop_confine_builder PUBLIC orlop_base PRIVATE orlop_cgroup orlop_mount)
+target_link_libraries(orlop_confine_builder PUBLIC orlop_base PRIVATE orlop_cgroup)

@@ -1,20 +1,47 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "builder.h"
 
+#include <errno.h>
+#include <fcntl.h>
+#include <sched.h>
 #include <signal.h>
+#include <stdio.h>
+#include <sys/prctl.h>
+#include <unistd.h>
 
+#include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/platform/program.h"
+#include "proto/platform/sys.h"
 #include "runtime/container/cgroup.h"
-#include "runtime/fs/id_map.h"
-#include "runtime/mount/namespaces.h"
+#include "runtime/linux/userns.h"
 
 enum { CPU_SHARES = 512 }; /* half of a container's, so that services respond during a build */
 
+/* A namespace needs a process until its descriptor is open. The kernel takes the owner from the effective ID. */
+static pid_t start_holder(void) {
+    int r = userns_set_effective_ids(USERNS_BASE);
+    const pid_t pid = r < 0 ? r : sys_clone(CLONE_NEWUSER | SIGCHLD, NULL);
+    if (pid == 0) {
+        (void) prctl(PR_SET_PDEATHSIG, SIGKILL);
+        (void) pause();
+        _exit(0);
+    }
+    ensure(userns_set_effective_ids(0) == 0);
+    return pid;
+}
+
 int confine_builder_create_userns(struct err *err) {
-    struct helper h;
-    const int userns = namespaces_create_userns(&h, USERNS_BASE, -1, err);
-    (void) helper_stop(&h, SIGKILL);
-    return userns;
+    char path[48];
+    const pid_t holder = start_holder();
+    if (holder < 0) return err_set(err, holder, "cannot create a user namespace");
+
+    snprintf(path, sizeof path, "/proc/%d/ns/user", (int) holder);
+    int r = userns_write_id_maps(holder, USERNS_BASE);
+    if (r == 0 && (r = open(path, O_RDONLY | O_CLOEXEC)) < 0) r = -errno;
+    (void) kill(holder, SIGKILL);
+    (void) program_wait(holder);
+    return r < 0 ? err_set(err, r, "cannot set up a user namespace") : r;
 }
 
 int confine_builder_make_cgroup(const char *parent, const char *name, uint64_t memory_bytes,

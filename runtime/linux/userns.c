@@ -7,6 +7,7 @@
 #include <linux/nsfs.h>
 #include <linux/securebits.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <sys/fsuid.h>
 #include <sys/ioctl.h>
 #include <sys/prctl.h>
@@ -31,6 +32,16 @@ int userns_open_outermost(int proc, uint32_t *ret_first) {
     if (!owner || userns_range_of(owner) != owner) return -ENODATA;
     *ret_first = owner;
     return steal_fd(&below);
+}
+
+int userns_write_id_maps(pid_t pid, uint32_t first) {
+    char path[32], map[40];
+    snprintf(path, sizeof path, "/proc/%d", (int) pid);
+    auto_fd int proc = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    if (proc < 0) return -errno;
+    snprintf(map, sizeof map, "0 %u %d", first, USERNS_IDS);
+    int r = fd_write_file(proc, "uid_map", map);
+    return r < 0 ? r : fd_write_file(proc, "gid_map", map);
 }
 
 int userns_idmap_mount(int mount, int userns, struct err *err) {

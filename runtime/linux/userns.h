@@ -4,6 +4,7 @@
 #define ORLOP_RUNTIME_LINUX_USERNS_H
 
 #include <stdint.h>
+#include <sys/types.h>
 
 #include "proto/base/err.h"
 #include "runtime/fs/id_map.h"
@@ -11,6 +12,9 @@
 /* Opens the namespace that Orlop made for the container in which the process PROC (/proc/PID) runs, even if the
  * process has entered a nested one. -ENODATA: there is none. */
 must_use int userns_open_outermost(int proc, uint32_t *ret_first);
+
+/* For the new namespace of process PID. */
+must_use int userns_write_id_maps(pid_t pid, uint32_t first);
 
 /* Id-maps the detached mount tree MOUNT: the owners on disk become the owners that the container sees. */
 must_use int userns_idmap_mount(int mount, int userns, struct err *err);

@@ -47,16 +47,6 @@ static int receive_namespace(const struct helper *h) {
     return r < 0 ? r : code < 0 ? code : -EIO;
 }
 
-static int write_id_maps(pid_t pid, uint32_t first) {
-    char path[32], map[40];
-    snprintf(path, sizeof path, "/proc/%d", (int) pid);
-    auto_fd int proc = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    if (proc < 0) return -errno;
-    snprintf(map, sizeof map, "0 %u %d", first, USERNS_IDS);
-    int r = fd_write_file(proc, "uid_map", map);
-    return r < 0 ? r : fd_write_file(proc, "gid_map", map);
-}
-
 static int create_user_namespace(struct helper *h, uint32_t first, int shared, struct err *err) {
     int r = helper_start(h, (const char *const[]){"orlop-mount", "namespaces", NULL}, -1, err);
     if (r < 0) return r;
@@ -65,7 +55,7 @@ static int create_user_namespace(struct helper *h, uint32_t first, int shared, s
     if (user == -ENOSPC)
         return err_say(err, user,
                        "cannot create a user namespace: raise the sysctl user.max_user_namespaces");
-    r = user >= 0 && shared < 0 ? write_id_maps(h->pid, first) : user;
+    r = user >= 0 && shared < 0 ? userns_write_id_maps(h->pid, first) : user;
     return r < 0 ? err_set(err, r, "cannot create a user namespace") : steal_fd(&user);
 }
 
