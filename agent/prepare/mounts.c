@@ -239,6 +239,22 @@ static int add_made(struct mounts *m, const Orlop__Mount *mount, const Orlop__Vo
     return r;
 }
 
+/* Each level gets the owner and mode of the one above. Docker fails instead, so that a new volume cannot have a subpath. */
+static void create_subpath(const char *data, const char *subpath) {
+    auto_free char *names = mem_strdup(subpath);
+    auto_fd int directory = open(data, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    for (char *rest = names, *name; directory >= 0 && (name = strsep(&rest, "/")) != NULL;) {
+        auto_fd int parent = steal_fd(&directory);
+        struct stat st;
+        const bool is_new = fstat(parent, &st) == 0 && mkdirat(parent, name, 0700) == 0;
+        directory = sys_openat2(parent, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC, 0,
+                                RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS);
+        /* The mount reports any failure. */
+        if (is_new && fchown(directory, st.st_uid, st.st_gid) == 0)
+            (void) fchmod(directory, st.st_mode & 07777);
+    }
+}
+
 static int add_data(struct mounts *m, const Orlop__Mount *mount, const char *dir, struct err *err) {
     char source[VOLUMES_PATH_MAX + 8];
     snprintf(source, sizeof source, "%s/_data", dir);
@@ -248,6 +264,8 @@ static int add_data(struct mounts *m, const Orlop__Mount *mount, const char *dir
     if (r == 0 && mount->of_checkout && !m->unavailable)
         r = checkout_update_volume(m, mount, dir, err);
     if (r < 0) return r;
+    if (*mount->subpath && !mount->read_only && !m->unavailable)
+        create_subpath(source, mount->subpath);
     const struct prepare_bind how = {
         .source = source, .subpath = mount->subpath, .read_only = mount->read_only};
     return add_mapped(m, &how, mount->target, err);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "manifest.h"
+#include "proto/base/subpath.h"
 #include "proto/model/docker_socket.h"
 #include "proto/model/value.h"
 #include "proto/validate/check.h"
@@ -29,6 +30,8 @@ static void bind_mount(struct cf_manifest *m, Orlop__Mount *mount, const struct 
                *full = source ? cf_path_expand(m->c, source) : NULL;
     const struct cf_node *options = cf_get(v, "bind"),
                          *create = cf_get(options, "create_host_path");
+    if (!full && source && subpath_of(source, "~") && !cf_env_get(&m->c->env, "HOME"))
+        cf_note_missing_variable(m->c, "HOME");
     if (!full)
         cf_issue(m->c, v, "volume-spec",
                  "\"%.200s\" cannot be the source of a bind mount: expected a path",

@@ -39,6 +39,7 @@ services:
       - {type: bind, source: ./tree, target: /half, read_only: true, bind: {recursive: writable}}
       - {type: bind, source: ./tree, target: /slave, bind: {propagation: rslave}}
       - {type: image, source: content, target: /content}
+      - {type: volume, source: data, target: /created, volume: {subpath: not/yet}}
       - {type: image, source: content, target: /part, image: {subpath: some/where}}
       - {type: image, source: busybox, target: /box, image: {subpath: bin/busybox}}
     depends_on: {a: {condition: service_healthy}}
@@ -58,6 +59,7 @@ in_c() { orlop exec c sh -c "$1" 2>&1; }
 expect_match "driver_opts: bind, filled" "root:" "$(cat elsewhere/passwd)"
 expect "driver_opts: tmpfs" "3072 700" "$(in_c "echo \$(df -k /memory | awk 'END {print \$2}') \$(stat -c %a /memory)")"
 expect subpath sub "$(in_c 'cat /sub/f')"
+expect "a subpath that the volume lacked" new "$(in_c 'echo new >/created/f && cat /created/f')"
 expect "recursive" x "$(in_c 'cat /deep/below/f')"
 expect_empty "recursive: disabled" in_c 'ls /flat/below'
 expect_match "recursive: writable, the top" "Read-only" "$(in_c 'echo y >/half/f')"

@@ -130,6 +130,10 @@ case_add_tells_everything_at_once() {
     expect_output 3 "approve commit ${commit:0:7} now" answer n
     expect_output 0 "written as revision 1" answer y
 
+    cp compose.yaml "$test_dir/needs.yaml" && compose 1 'volumes: ["~/data:/data"]' && push home
+    expect_output 3 "variable HOME is not set" orlop source sync needs
+    cp "$test_dir/needs.yaml" compose.yaml
+
     echo "-- what a build prints is not its error"
     printf 'FROM localhost:5000/busybox:1\nRUN echo "orlop: decoy.yml: Error: decoy" | tr d D; false\n' >Dockerfile && push broken
     expect_output 3 "rejected: own: Dockerfile:2: RUN" orlop source sync needs
@@ -146,7 +150,7 @@ case_defects_of_credentials_are_named() {
     expect_output 2 "locked has a passphrase" login --ssh-key locked --known-hosts fingerprint
     expect_match "the second defect" "fingerprint has a fingerprint, not a key" "$out"
     expect_output 2 "key.pub is a public key" login --ssh-key key.pub
-    head -n 3 key >cut && expect_output 2 "cut is cut off" login --ssh-key cut
+    head -n 3 key >short && expect_output 2 "short is cut off" login --ssh-key short
     echo "other.example $(<gitea/host_key.pub)" >other
     expect_output 1 "no SSH host key for .127.0.0.1.:2222" login --ssh-key key --known-hosts other
 
