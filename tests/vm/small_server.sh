@@ -22,9 +22,9 @@ boot_guest() {
 #!/bin/bash -e
 set -o pipefail
 modprobe -a nf_tables nf_conntrack nf_conntrack_netlink nft_ct veth bridge overlay fuse tun
-# In a scope, because an OOM kill would stop this job's unit. Orlop's own unit has OOMPolicy=continue.
+# In a scope with the OOMPolicy of Orlop's own unit. By default, an OOM kill stops the whole unit or scope.
 ORLOP_IN_GUEST=1 ORLOP_TEST_PATIENCE=5 ORLOP_DEPLOYMENTS=$deployments ORLOP_BUILD=$build \\
-    systemd-run --quiet --scope $root/tests/vm/small_server.sh 2>&1 |
+    systemd-run --quiet --scope --property OOMPolicy=continue $root/tests/vm/small_server.sh 2>&1 |
     tee /dev/console # so that a guest that hangs shows how far it came
 SH
     chmod +x job/main
