@@ -28,6 +28,15 @@ static int fail_with_names(const struct strv *names) {
         names->n, text);
 }
 
+static int fail_with_file(const char *path) {
+    if (str_eq(path, ".env")) /* the app's variables take its place */
+        return cli_fail(EXIT_MANIFEST, ".env is not in the repository; store its variables with "
+                                       "`orlop env import .env`");
+    return cli_fail(EXIT_MANIFEST,
+                    "%s is not in the repository; store it with `orlop env set --path %s`", path,
+                    path);
+}
+
 int obstacles_check_missing_values(const struct compose_project *survey) {
     auto_strv struct strv variables = {0}, files = {0};
     ensure(compose_missing_variables(survey, &variables) == 0 &&
@@ -36,10 +45,7 @@ int obstacles_check_missing_values(const struct compose_project *survey) {
 
     report_forget_errors(); /* most follow from these */
     if (variables.n) (void) fail_with_names(&variables);
-    for (size_t i = 0; i < files.n; i++)
-        (void) cli_fail(EXIT_MANIFEST,
-                        "%s is not in the repository; store it with `orlop env set --path %s`",
-                        files.v[i], files.v[i]);
+    for (size_t i = 0; i < files.n; i++) (void) fail_with_file(files.v[i]);
     return EXIT_MANIFEST;
 }
 

@@ -140,6 +140,15 @@ case_add_tells_everything_at_once() {
     finish needs
 }
 
+case_variables_take_the_place_of_dot_env() {
+    repository dotenv && compose 1 'env_file: .env' && push first
+    expect_output 3 "is not in the repository.*orlop env import .env" add dotenv
+    echo A=1 >"$test_dir/.env"
+    expect_code 0 orlop -p dotenv env import "$test_dir/.env"
+    expect_code 0 orlop source sync dotenv --redeploy
+    finish dotenv
+}
+
 case_defects_of_credentials_are_named() {
     repository keys && compose 1 && push first && cd "$test_dir" || exit 1
     ssh-keygen -q -t ed25519 -N '' -f key && ssh-keygen -q -t ed25519 -N 'seven green doors' -f locked
