@@ -63,8 +63,9 @@ static void look_at(struct oom *o, const struct task *t) {
 
 static void look_for_kills(struct oom *o) {
     struct core *core = o->core;
+    if (!core->rec.keeper_up || !map_len(&core->rec.tasks)) return;
     uint64_t now = kills_on_this_machine();
-    if (!core->rec.keeper_up || (now == o->seen && !o->look_again)) return;
+    if (now == o->seen && !o->look_again) return;
     o->look_again = now != o->seen;
     o->seen = now;
     void *value;

@@ -20,7 +20,7 @@ enum {
     STORE__ELECTION_MS = 500, /* randomized, up to twice this */
     STORE__ELECTION_MAX_MS = 8000,
     /* A single member ticks slowly, to avoid waking an idle node. */
-    STORE__ALONE_MS = 500,
+    STORE__ALONE_MS = 1000,
     STORE__VITAL_BYTES = RAFTLOG_ROOM / 2, /* preallocated space usable on a full disk */
     STORE__ALIVE_TICKS = 10,               /* keepalive interval */
 };
