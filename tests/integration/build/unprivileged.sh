@@ -133,7 +133,7 @@ case_deleted_files_of_a_base_image_stay_deleted() {
 case_steps_reach_the_network_but_not_the_node() {
     workspace
     echo served >page
-    python3 -m http.server 8000 >/dev/null 2>&1 &
+    busybox httpd -f -p 8000 &
     server=$!
     trap 'kill $server' EXIT
     wait_until 120 curl -sf http://192.0.2.1:8000/page || fail "the server does not start"

@@ -53,6 +53,18 @@ case_older_revisions_remain_without_their_images() {
     expect_output 0 '^1$' orlop -p shop exec -T web sh -c 'echo $VERSION'
 }
 
+case_images_of_remote_builds_expire() {
+    export ORLOP_CONFIG_DIR=$test_dir/config
+    expect_code 0 orlop init --address 127.0.0.1
+    expect_code 0 orlop context create remote --host 127.0.0.1 --token "$(orlop token create --role admin 2>/dev/null)"
+    printf 'FROM busybox\nENV BUILT=remotely\n' >site/Dockerfile
+    expect_code 0 orlop --context remote build -t built:2 site
+    deploy built:2
+    for run in $(seq 11); do deploy busybox "again-$run"; done
+    collect
+    wait_until 120 lacks_image built:2 || fail "built:2 stays"
+}
+
 case_the_build_cache_expires() {
     [ -d "$ORLOP_STATE_DIR/build/cache" ] || fail "a new build cache was removed"
     touch -d '31 days ago' "$ORLOP_STATE_DIR/build/made/since"
