@@ -178,6 +178,7 @@ char *cf_printf(struct compose_project *c, const char *fmt, ...) printf_like(2, 
 _Noreturn void cf_no_memory(struct compose_project *c);
 /* For uploads: charges N bytes held elsewhere to the arena's budget. */
 void cf_charge(struct compose_project *c, size_t n);
+void cf_limit_time(struct compose_project *c, unsigned cpu_ms); /* 0: no limit */
 bool cf_is_late(const struct compose_project *c);
 _Noreturn void cf_no_time(struct compose_project *c);
 static inline void cf_tick(struct compose_project *c) {

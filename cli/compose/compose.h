@@ -222,10 +222,20 @@ size_t compose_variables(const struct compose_project *p, const struct compose_v
 must_use int compose_environment(const struct compose_project *p, struct strv *ret);
 /* Reads an env file relative to the working directory, interpolating the project's variables. -EINVAL with issues. */
 must_use int compose_read_env(struct compose_project *p, const char *path, struct strv *ret);
-/* Reads the env FILES without a project, as "NAME=VALUE". Their ${...} can refer only to earlier lines, and a value that
- * would not arrive as written is an error. *RET_ISSUES is always set, and to be freed. -EINVAL with issues. */
-must_use int compose_import_env(const struct strv *files, struct strv *ret,
+
+struct compose_env_files {
+    struct strv paths;  /* "-" is the standard input */
+    const char *upload; /* or the content of one file, which is not decrypted */
+    size_t upload_len;
+    unsigned time_ms; /* as in compose_options */
+};
+
+/* Reads env files without a project into the list `set` of TO, with memory from A. Their ${...} can refer only to earlier lines,
+ * and a value that would not arrive as written is an error. *RET_ISSUES is always set, and to be freed. -EINVAL with issues. */
+must_use int compose_import_env(const struct compose_env_files *from, struct arena *a,
+                                Orlop__VariableChangeRequest *to,
                                 struct compose_project **ret_issues);
+
 /* Tries compose_to_manifest(), and reports its errors as warnings. Returns their number. */
 size_t compose_check_manifest(struct compose_project *p);
 /* Markdown tables of the keys that differ from the specification, and of Orlop's own. */

@@ -3,10 +3,13 @@
 #include <errno.h>
 
 #include "cf.h"
+#include "proto/base/text.h"
+#include "proto/validate/variables.h"
 
 struct import {
-    const struct strv *files;
-    struct strv *ret;
+    const struct compose_env_files *from;
+    struct arena *arena;
+    Orlop__VariableChangeRequest *to;
 };
 
 /* A deployment continues after these warnings, but a damaged value must not be stored. */
@@ -22,29 +25,61 @@ static void reject_changed_values(struct compose_project *c) {
     }
 }
 
+static int64_t open_upload(struct compose_project *c, const struct compose_env_files *from) {
+    const int64_t file = cf_file_of_text(c, "the file", ".", from->upload, from->upload_len);
+    if (text_from_utf16(&c->files[file]->text, &c->files[file]->len) < 0) cf_no_memory(c);
+    return file;
+}
+
+static void parse_file(struct compose_project *c, int64_t file, struct cf_node *vars) {
+    if (file < 0) return;
+    c->files[file]->secret = true;
+    (void) cf_dotenv(c, (uint32_t) file, NULL, false, vars); /* issues are counted */
+}
+
+static void add_variable(struct compose_project *c, const struct import *x, const char *name,
+                         const char *value) {
+    Orlop__Variable *v = arena_alloc(x->arena, sizeof *v);
+    if (!v) cf_no_memory(c);
+    orlop__variable__init(v);
+    v->name = arena_strdup(x->arena, name);
+    v->value = arena_strdup(x->arena, value);
+    if (!v->name || !v->value) cf_no_memory(c);
+    x->to->set[x->to->n_set++] = v;
+}
+
 static void import_files(struct compose_project *c, void *arg) {
     const struct import *x = arg;
     struct cf_node *vars = cf_new(c, CF_MAP, NULL);
-    for (size_t i = 0; i < x->files->n; i++) {
-        const char *path = str_eq(x->files->v[i], "-") ? "/dev/stdin" : x->files->v[i];
-        const int64_t file = cf_file_read(c, path, path, ".", NULL);
-        if (file < 0) continue;
-        c->files[file]->secret = true;
-        (void) cf_dotenv(c, (uint32_t) file, NULL, false, vars); /* issues are counted */
+    if (x->from->upload) parse_file(c, open_upload(c, x->from), vars);
+    for (size_t i = 0; i < x->from->paths.n; i++) {
+        const char *path = str_eq(x->from->paths.v[i], "-") ? "/dev/stdin" : x->from->paths.v[i];
+        parse_file(c, cf_file_read(c, path, path, ".", NULL), vars);
     }
     reject_changed_values(c);
-    for (uint32_t i = 0; !c->n_errors && i < vars->n; i++) {
-        const char *pair = cf_printf(c, "%s=%s", vars->entries[i].key, vars->entries[i].value->s);
-        if (strv_add(x->ret, pair) < 0) cf_no_memory(c);
+    if (c->n_errors) return;
+
+    x->to->set = arena_alloc(x->arena, (vars->n + 1) * sizeof *x->to->set);
+    if (!x->to->set) cf_no_memory(c);
+    for (uint32_t i = 0; i < vars->n; i++) {
+        const char *name = vars->entries[i].key;
+        if (variable_selects_project(name))
+            cf_warn(c, NULL, "not-stored", "%s is not stored, because it selects the project",
+                    name);
+        else
+            add_variable(c, x, name, vars->entries[i].value->s);
     }
 }
 
-int compose_import_env(const struct strv *files, struct strv *ret,
-                       struct compose_project **ret_issues) {
+int compose_import_env(const struct compose_env_files *from, struct arena *a,
+                       Orlop__VariableChangeRequest *to, struct compose_project **ret_issues) {
+    static const struct compose_upload no_other_files;
     struct compose_project *c = *ret_issues = cf_project_new();
     ensure(c);
     c->sops_values = COMPOSE_SOPS_COMPOSE;
-    const int r = cf_guard(c, import_files, &(struct import){files, ret});
+    if (from->upload) c->sent = &no_other_files;
+    cf_limit_time(c, from->time_ms);
+    const int r = cf_guard(c, import_files, &(struct import){from, a, to});
     if (r < 0) cf_no_memory_issue(c);
     return r < 0 ? r : c->n_errors ? -EINVAL : 0;
 }

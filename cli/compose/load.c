@@ -185,8 +185,7 @@ int compose_load(const struct compose_options *o, struct compose_project **ret) 
     if (o->decrypt) c->decrypt = o->decrypt;
     c->n_sent = o->n_sent;
     c->sops_values = o->sops_values;
-    if (o->time_ms)
-        c->until_ns = clock__ns(CLOCK_THREAD_CPUTIME_ID) + (int64_t) o->time_ms * 1000000;
+    cf_limit_time(c, o->time_ms);
     c->permissive = o->permissive;
     c->uninterpolated = o->no_interpolate;
     c->survey = o->survey;

@@ -27,6 +27,10 @@ void cf_charge(struct compose_project *c, size_t n) {
     c->arena.used += n;
 }
 
+void cf_limit_time(struct compose_project *c, unsigned cpu_ms) {
+    if (cpu_ms) c->until_ns = clock__ns(CLOCK_THREAD_CPUTIME_ID) + (int64_t) cpu_ms * 1000000;
+}
+
 bool cf_is_late(const struct compose_project *c) {
     return c->until_ns && clock__ns(CLOCK_THREAD_CPUTIME_ID) > c->until_ns;
 }

@@ -186,6 +186,18 @@ async function variables() {
   await press(page, "Remove GREETING");
   await press(dialog, "Remove");
   await see(page, "No stored variables");
+
+  const importFile = async (buffer) => {
+    await dialog.getByLabel("File").setInputFiles({ name: ".env", mimeType: "text/plain", buffer });
+    await press(dialog, "Import");
+  };
+  await press(page, "Import an env file");
+  await importFile(Buffer.from("A=1\nB=$UNSET\n"));
+  await see(dialog, /line 2: .*UNSET/);
+  await importFile(Buffer.from("\ufeffIMPORTED='é $b'\r\n", "utf16le"));
+  await see(page.getByRole("table", { name: "variables" }), "IMPORTED");
+  assert.ok(orlop(`-p shop -f ${SHOP}/compose.yaml config --stored-variables --environment`).includes("IMPORTED=é $b\n"));
+  orlop("-p shop env rm --all");
 }
 
 async function lists() {

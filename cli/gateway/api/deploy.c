@@ -21,7 +21,6 @@ enum {
     DEPLOY_BYTES = 16 << 20, /* maximum size of a manifest */
     DEPLOYS_MAX = 8,         /* concurrent; each holds its project in memory */
     DEPLOYS_OF_TENANTS_MAX = 4,
-    DEPLOY_TENANT_MS = 1000, /* CPU time for loading, which blocks all other requests */
     DEPLOY_ISSUES_MAX = 400, /* image resolution stops at this count */
 };
 
@@ -347,7 +346,7 @@ static void load_uploaded_project(struct call *c) {
                                           strv_has(&executable, wish->files[i]->key)};
     const struct compose_options o = {.sent = sent,
                                       .n_sent = wish->n_files,
-                                      .time_ms = *d->who->tenant ? DEPLOY_TENANT_MS : 0,
+                                      .time_ms = *d->who->tenant ? TENANT_PARSE_MS : 0,
                                       .project_name = wish->name,
                                       .stored = fetched_variables,
                                       .stored_ctx = d,

@@ -8,6 +8,9 @@
 #include "cli/gateway/server/call.h"
 #include "http.pb-c.h"
 
+/* CPU time for parsing the files of a tenant, which blocks all other requests. */
+enum { TENANT_PARSE_MS = 1000 };
+
 typedef void api_handler(struct call *c, const struct api_call *what, ProtobufCMessage *request);
 
 /* The scheduler's methods, by their flow. */
@@ -17,7 +20,7 @@ api_handler sse_begin;
 api_handler websocket_begin;
 
 /* Operations that the CLI implements on the client side. */
-api_handler clone_begin, deploy_begin, rollback_begin;
+api_handler clone_begin, deploy_begin, rollback_begin, variable_import_begin;
 bool deploy_would_change(const Orlop__DryRunAnswer *m);
 
 /* session.c */

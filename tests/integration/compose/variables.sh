@@ -101,6 +101,15 @@ case_roles_and_the_http_api() {
     expect "a tenant's list" OWN "$(post "$tenant" variable-list '{}' | jq -r '.variables[].name')"
     expect_absent "the cluster's list" OWN orlop env ls
     expect_output 0 "acme +team +OWN" orlop env ls --all-tenants
+
+    echo "-- import"
+    upload() { post "$1" variable-import "$(printf %b "$2" | basenc --base16 -w0 | jq -R '{app: "uploaded", file: .}')"; }
+    expect "the response" '[["A","B"],1]' "$(upload "$tenant" 'A=1\nB="$A 2"\nCOMPOSE_FILE=x\n' | jq -c '[.names, (.warnings | length)]')"
+    expect_match "Latin-1" "line 2: .*save the file as UTF-8" "$(upload "$tenant" 'A=2\nC=\xe9\n')"
+    expect_match "an encrypted file" "cannot be decrypted" \
+        "$(upload "$tenant" 'A=ENC[AES256_GCM,data:x]\nsops_mac=ENC[AES256_GCM,data:x]\nsops_version=3.9.0\n')"
+    expect_match "a deploy token" "needs admin" "$(upload "$deployer" 'A=3\n')"
+    expect "the values" "1,1 2" "$(post "$tenant" variable-values '{"app": "uploaded"}' | jq -r '[.variables[].value] | join(",")')"
     expect_code 0 orlop down
 }
 

@@ -45,6 +45,7 @@ interface Methods {
   "user-list": [M.Empty, M.UserList];
   "user-revoke": [M.UserRevokeRequest, M.UserRevocation];
   "variable-change": [M.VariableChangeRequest, M.WriteAnswer];
+  "variable-import": [M.VariableImportRequest, M.VariableImportAnswer];
   "variable-list": [M.VariableRequest, M.VariableList];
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The variables and files that the cluster stores for an app. Their values never reach the browser.
 import { useMemo } from "preact/hooks";
-import { call } from "../link/api";
+import { call, Refused } from "../link/api";
 import type { Variable, VariableInfo } from "../link/messages";
 import { useAnswer } from "../link/poll";
 import { ago } from "../model/format";
@@ -10,6 +10,7 @@ import { Failure } from "../parts/basics";
 import { type Column, Table } from "../parts/table";
 
 const EVERY_MS = 2000;
+const FILE_MAX = 500_000; // in hex, it fits into a request
 const LATER = "Running containers keep their values until the next deployment.";
 
 const variable = (name: string, value: string, file: boolean): Variable => ({
@@ -40,6 +41,30 @@ const set = (app: string): Action => ({
     const name = String(form.get("name")).trim();
     await call("variable-change", { app, set: [variable(name, String(form.get("value")), false)] });
     return `${name}: saved for the next deployment`;
+  },
+});
+
+/** The file's bytes, so that the server can tell its encoding. */
+async function hexOf(file: File): Promise<string> {
+  if (file.size > FILE_MAX) throw new Refused(`${file.name} is larger than ${FILE_MAX / 1000} kB`, 413);
+  const bytes = new Uint8Array(await file.arrayBuffer());
+  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
+}
+
+const importFile = (app: string): Action => ({
+  verb: "Import",
+  subject: "an env file",
+  question: `It replaces variables of the same names. ${LATER}`,
+  fields: (
+    <label class="field">
+      File
+      <input name="file" type="file" required />
+    </label>
+  ),
+  async run(form) {
+    const file = await hexOf(form.get("file") as File);
+    const { names, warnings } = await call("variable-import", { app, file });
+    return [`${names.length} saved for the next deployment`, ...warnings].join("; ");
   },
 });
 
@@ -77,6 +102,7 @@ export function Variables({ app }: { app: string }) {
       {answer && (
         <Table what="variables" rows={answer.variables} columns={columns} keyOf={keyOf} none="No stored variables.">
           <ActionButton action={set(app)} />
+          <ActionButton action={importFile(app)} />
         </Table>
       )}
     </>
