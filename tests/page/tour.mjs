@@ -181,8 +181,8 @@ async function variables() {
   await examine(page, "variable");
   await press(dialog, "Set");
   await see(page.getByRole("table", { name: "variables" }), "GREETING");
-  const stored = orlop(`-p shop -f ${SHOP}/compose.yaml config --stored-variables --environment`);
-  assert.ok(stored.includes('GREETING="a" $b\nc\n'));
+  const stored = () => orlop(`-p shop -f ${SHOP}/compose.yaml config --stored-variables --environment`);
+  assert.ok(stored().includes('GREETING="a" $b\nc\n'));
   await press(page, "Remove GREETING");
   await press(dialog, "Remove");
   await see(page, "No stored variables");
@@ -193,10 +193,11 @@ async function variables() {
   };
   await press(page, "Import an env file");
   await importFile(Buffer.from("A=1\nB=$UNSET\n"));
-  await see(dialog, /line 2: .*UNSET/);
+  await see(dialog, /Line 2: .* is not set/);
+  expectComplaints(/status of 422/);
   await importFile(Buffer.from("\ufeffIMPORTED='é $b'\r\n", "utf16le"));
   await see(page.getByRole("table", { name: "variables" }), "IMPORTED");
-  assert.ok(orlop(`-p shop -f ${SHOP}/compose.yaml config --stored-variables --environment`).includes("IMPORTED=é $b\n"));
+  assert.ok(stored().includes("IMPORTED=é $b\n"));
   orlop("-p shop env rm --all");
 }
 

@@ -40,7 +40,7 @@ case_data_survives_every_commit() {
     local reader='  reader: {<<: *web, volumes: ["./data/db:/db:ro"]}'
     compose 1 "$mounts" "$reader" && start data
     expect_match "the note" "^./data: kept in the volume data_checkout-data$" "$said"
-    expect "a write by the service's user" "" "$(inside data 'echo one >/data/file && echo row >/db/table && echo two >/files/file')"
+    expect_code 0 inside data 'echo one >/data/file && echo row >/db/table && echo two >/files/file' # as the service's user
     expect "nested mounts" "row" "$(inside data 'cat /data/db/table')"
     expect "another service" "row" "$(inside data 'cat /db/table' reader)"
     expect_output 0 "data_checkout-data" orlop data ls

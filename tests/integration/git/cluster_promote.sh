@@ -49,8 +49,9 @@ release 1
 first=$commit
 expect_code 0 ask -p staging env set HOST=staging.test GREETING=testing NODE="m$at"
 expect_code 0 ask node label "m$builder" orlop.builder=true
-expect_output 0 "building on m$builder" add staging --build --base-image busybox
-expect_code 0 ask source sync staging --wait
+expect_output 3 "service db: the image busybox was built or imported" add staging --build --base-image busybox
+expect_code 0 ask source sync staging --approve "$commit" --wait
+expect_output 0 "building on m$builder" ask source logs staging
 expect "the commit's variable" "${first:0:7}" "$(setting staging COMMIT)"
 
 echo "== what cannot be promoted"
