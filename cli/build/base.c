@@ -78,24 +78,52 @@ static bool has_layer(const struct build_base *b, const char *id) {
     return is_in_layers(b->layers, id);
 }
 
+/* The directories below the next layer, bottom first. */
+struct lower_dirs {
+    struct strv ids, diffs;
+};
+
+static void lower_dirs_clear(struct lower_dirs *lower) {
+    strv_fini(&lower->ids);
+    strv_fini(&lower->diffs);
+}
+
+/* overlayfs refuses a directory that is given twice. The highest use of a layer hides all of the lower ones. */
+static void lower_dirs_remove(struct lower_dirs *lower, const char *diff) {
+    struct lower_dirs kept = {0};
+    for (size_t i = 0; i < lower->ids.n; i++)
+        if (!str_eq(lower->diffs.v[i], diff))
+            ensure(strv_add(&kept.ids, lower->ids.v[i]) == 0 &&
+                   strv_add(&kept.diffs, lower->diffs.v[i]) == 0);
+    lower_dirs_clear(lower);
+    *lower = kept;
+}
+
+static void lower_dirs_push(struct lower_dirs *lower, const char *id, const char *diff) {
+    lower_dirs_remove(lower, diff);
+    ensure(strv_add(&lower->ids, id) == 0 && strv_add(&lower->diffs, diff) == 0);
+}
+
 /* "l/NEAREST:l/NEXT" */
-static void prepend_lower_dir(struct buf *lower, const char *id) {
-    char link[LINK_LEN + 1];
-    auto_free char *rest = need(mem_strdup(buf_str(lower)));
-    overlay_link_name(id, link);
-    buf_reset(lower);
-    buf_printf(lower, "l/%s%s%s", link, *rest ? ":" : "", rest);
+static char *lower_dirs_format(const struct lower_dirs *lower) {
+    char link[LINK_LEN + 1], *text = need(mem_zalloc(lower->ids.n * (LINK_LEN + 3) + 1)),
+                             *end = text;
+    for (size_t i = lower->ids.n; i-- > 0;) {
+        overlay_link_name(lower->ids.v[i], link);
+        end += snprintf(end, LINK_LEN + 4, "l/%s%s", link, i ? ":" : "");
+    }
+    return text;
 }
 
 /* Puts the mask of the layer ID, if it has one, on top of LOWER. */
-static int prepend_mask(const struct build_base *b, const char *id, const char *diff,
-                        struct buf *lower, struct err *err) {
+static int push_mask(const struct build_base *b, const char *id, const char *diff,
+                     struct lower_dirs *lower, struct err *err) {
     auto_free char *mask_id = need(mem_printf("%s" LAYER_MASK_SUFFIX, id));
     auto_free char *mask_diff = need(mem_printf("%s" LAYER_MASK_SUFFIX, diff));
     auto_free char *path = need(mem_printf("%s/layers/%s", b->images, mask_diff + PREFIX_LEN));
-    if (!lower->len || access(path, F_OK) < 0) return 0;
+    if (!lower->ids.n || access(path, F_OK) < 0) return 0;
 
-    prepend_lower_dir(lower, mask_id);
+    lower_dirs_push(lower, mask_id, mask_diff);
     return has_layer(b, id) ? 0 : write_overlay_layer_entry(b, mask_id, mask_diff, "", err);
 }
 
@@ -103,9 +131,8 @@ static int prepend_mask(const struct build_base *b, const char *id, const char *
 static int register_image_layers(struct build_base *b, const Orlop__ImageInfo *image,
                                  char ret[static HEX_LEN + 1], struct err *err) {
     char parent[HEX_LEN + 1] = "", id[HEX_LEN + 1], path[PATHS_FULL_MAX * 2];
-    struct buf lower;
+    struct lower_dirs lower = {0};
     int r = 0;
-    buf_init(&lower, 64 << 10);
     *ret = 0;
     for (size_t i = 0; r == 0 && i < image->n_layers; i++) {
         const char *diff = image->layers[i];
@@ -113,21 +140,23 @@ static int register_image_layers(struct build_base *b, const Orlop__ImageInfo *i
         if (access(path, F_OK) < 0) goto out;
         layer_id(parent, diff, id);
         /* overlayfs does not honour an opaque root. */
-        if (layer_mask_has_opaque_root(path)) buf_reset(&lower);
-        r = prepend_mask(b, id, diff, &lower, err);
+        if (layer_mask_has_opaque_root(path)) lower_dirs_clear(&lower);
+        lower_dirs_remove(&lower, diff);
+        r = push_mask(b, id, diff, &lower, err);
         if (r == 0 && !has_layer(b, id)) {
-            r = write_overlay_layer_entry(b, id, diff, buf_str(&lower), err);
+            auto_free char *below = lower_dirs_format(&lower);
+            r = write_overlay_layer_entry(b, id, diff, below, err);
             json_t *layer = need(json_pack("{s:s, s:s, s:s, s:i}", "id", id, "created", LONG_AGO,
                                            "diff-digest", diff, "diff-size", 1));
             if (*parent) ensure(json_object_set_new(layer, "parent", json_string(parent)) == 0);
             ensure(json_array_append_new(b->layers, layer) == 0);
         }
-        prepend_lower_dir(&lower, id);
+        lower_dirs_push(&lower, id, diff);
         memcpy(parent, id, sizeof parent);
     }
     memcpy(ret, parent, sizeof parent);
 out:
-    buf_fini(&lower);
+    lower_dirs_clear(&lower);
     return r;
 }
 

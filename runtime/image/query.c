@@ -130,15 +130,12 @@ static bool is_opaque(struct image_store *s, const char *hex) {
            value[0] == 'y';
 }
 
+/* overlayfs refuses a directory that is given twice. The highest use of a layer hides all of the lower ones. */
 static int add_paths(struct image_store *s, const struct image_config_doc *c, struct strv *ret) {
     for (size_t i = c->diff_ids.n; i-- > 0;) {
         const char *hex = c->diff_ids.v[i] + PREFIX_LEN;
-        char *path = mem_printf("%s/layers/%s", s->path, hex);
-        int r = path ? strv_take(ret, path) : -ENOMEM;
-        if (r < 0) {
-            mem_free(path);
-            return r;
-        }
+        auto_free char *path = mem_printf("%s/layers/%s", s->path, hex);
+        if (!path || (!strv_has(ret, path) && strv_add(ret, path) < 0)) return -ENOMEM;
         if (is_opaque(s, hex)) break;
     }
     return 0;

@@ -130,6 +130,24 @@ case_deleted_files_of_a_base_image_stay_deleted() {
     expect "the cached layers" 1 "$(jq length "$ORLOP_STATE_DIR/build/cache/overlay-layers/layers.json")"
 }
 
+case_an_image_may_have_a_layer_twice() {
+    workspace
+    mkdir -p same/dir other && touch same/dir/file other/gone
+    tar -cf same.tar -C same . && tar -cf other.tar -C other .
+    skopeo copy -q --insecure-policy "oci-archive:$images/busybox.tar" oci:layout:twice || fail "copy busybox"
+    local layer
+    for layer in same other same same; do umoci raw add-layer --image layout:twice $layer.tar || fail "add a layer"; done
+    skopeo copy -q --insecure-policy oci:layout:twice oci-archive:twice.tar || fail "make the archive"
+    expect_code 0 orlop image import twice.tar replaced
+
+    local list="echo /dir/* /gon*" files="^/dir/file /gone$"
+    compose twice "image: replaced" && expect_code 0 orlop up
+    expect_output 0 "$files" orlop exec -T web sh -c "$list" </dev/null
+    expect_code 0 orlop down
+    expect_output 0 "$files" build shop <<<$'FROM replaced\nRUN '"$list"
+    expect_output 0 "$files" orlop build -t root .
+}
+
 case_steps_reach_the_network_but_not_the_node() {
     workspace
     echo served >page
