@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "build_limits.h"
@@ -31,11 +32,29 @@ static void remove_cgroup_mounts(json_t *mounts) {
     }
 }
 
+/* Buildah lowers its own limit to pid_max, and in a user namespace nothing can raise it again. */
+static void cap_process_rlimit(json_t *rlimits) {
+    static const char *const keys[] = {"soft", "hard"};
+    struct rlimit own;
+    json_t *limit;
+    size_t i;
+    if (getrlimit(RLIMIT_NPROC, &own) < 0 || own.rlim_max == RLIM_INFINITY) return;
+
+    json_array_foreach(rlimits, i, limit) {
+        const char *type = json_string_value(json_object_get(limit, "type"));
+        for (size_t k = 0; type && str_eq(type, "RLIMIT_NPROC") && k < array_len(keys); k++)
+            if ((rlim_t) json_integer_value(json_object_get(limit, keys[k])) > own.rlim_max)
+                ensure(json_object_set_new(limit, keys[k],
+                                           json_integer((json_int_t) own.rlim_max)) == 0);
+    }
+}
+
 int step_limits_apply(json_t *config, struct err *err) {
     json_t *platform = json_object_get(config, "linux");
     if (build_is_unprivileged()) {
         (void) json_object_del(platform, "resources"); /* may be absent */
         remove_cgroup_mounts(json_object_get(config, "mounts"));
+        cap_process_rlimit(json_object_get(json_object_get(config, "process"), "rlimits"));
         return 0;
     }
 

@@ -132,12 +132,14 @@ case_deleted_files_of_a_base_image_stay_deleted() {
 
 case_an_image_may_have_a_layer_twice() {
     workspace
-    mkdir -p same/dir other && touch same/dir/file other/gone
-    tar -cf same.tar -C same . && tar -cf other.tar -C other .
-    skopeo copy -q --insecure-policy "oci-archive:$images/busybox.tar" oci:layout:twice || fail "copy busybox"
-    local layer
-    for layer in same other same same; do umoci raw add-layer --image layout:twice $layer.tar || fail "add a layer"; done
-    skopeo copy -q --insecure-policy oci:layout:twice oci-archive:twice.tar || fail "make the archive"
+    mkdir -p base/bin same/dir other && touch same/dir/file other/gone
+    cp "$(command -v busybox)" base/bin && ln -s busybox base/bin/sh && ln -s busybox base/bin/sleep
+    local layer layers=({base,same,other,same,same}.tar)
+    for layer in base same other; do tar -cf $layer.tar -C $layer .; done
+    sha256sum "${layers[@]}" | jq -nR --arg cpu "$(orlop image inspect busybox --format '{{.Architecture}}')" \
+        '{os: "linux", architecture: $cpu, config: {}, rootfs: {type: "layers", diff_ids: [inputs | "sha256:" + .[:64]]}}' >config.json
+    jq -n '[{Config: "config.json", Layers: $ARGS.positional}]' --args "${layers[@]}" >manifest.json
+    tar -cf twice.tar manifest.json config.json {base,same,other}.tar
     expect_code 0 orlop image import twice.tar replaced
 
     local list="echo /dir/* /gon*" files="^/dir/file /gone$"
