@@ -35,13 +35,25 @@ bool app_history_has_never_worked(const struct service *svc, const struct spec_s
     return crashed;
 }
 
+/* Whether the nodes could not create any container of DEF. */
+static bool has_never_started(const struct service *svc, const struct spec_service *def) {
+    bool is_rejected = false;
+    list_each (it, &svc->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        if (t->newer || t->spec->revision == 1 || !spec_is_alike(t->def, def)) continue;
+        is_rejected = t->status.state == ORLOP__TASK_STATE__REJECTED;
+        if (!is_rejected) break;
+    }
+    return is_rejected && !svc->has_worked && !svc->update.phase;
+}
+
 /* DEF of the newest revision was accepted without a trial, and does not work. */
 static bool is_failing(const struct app *a, const struct spec_service *def) {
     if (legacy_applies(a)) return legacy_is_failing(a, def);
 
     const struct service *svc = map_get(&a->services, def->def->name);
     if (!svc || svc->repeats_migration) return false;
-    if (!def->once) return app_history_has_never_worked(svc, def);
+    if (!def->once) return app_history_has_never_worked(svc, def) || has_never_started(svc, def);
 
     const struct task *t = state_newest(svc, 1);
     return t && t->status.state == ORLOP__TASK_STATE__FAILED && spec_is_alike(t->def, def);

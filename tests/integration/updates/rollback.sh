@@ -93,6 +93,17 @@ case_target_is_a_release() {
     expect_output 0 "code of revision 3" o app rollback --dry-run --code-only
 }
 
+case_target_has_started() {
+    export COMPOSE_PROJECT_NAME=started COMPOSE_FILE=started.yaml
+    echo 'services: {web: {image: busybox, command: [sleep, 1d], stop_signal: SIGKILL, devices: ["${DEVICE}:/dev/x"]}}' >started.yaml
+    DEVICE=/dev/null expect_code 0 orlop up
+    expect_code 0 o kill
+    DEVICE=/dev/missing expect_output 6 "rejected" orlop up
+    DEVICE=/dev/absent expect_code 6 orlop up
+    expect_output 0 "Rolled back to revision 1" o app rollback --dry-run
+    unset COMPOSE_FILE
+}
+
 case_code_only() {
     export COMPOSE_PROJECT_NAME=code
     deploy 1
