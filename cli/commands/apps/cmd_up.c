@@ -11,6 +11,7 @@
 #include "cli/core/project.h"
 #include "cli/operations/up/lifecycle.h"
 #include "cli/operations/up/shared_volumes.h"
+#include "cli/operations/up/source_data.h"
 #include "cli/operations/up/tenant_problems.h"
 #include "cli/operations/up/up.h"
 #include "proto/base/clock.h"
@@ -107,6 +108,7 @@ static int deploy_app(struct cli *cli, struct client *c, struct up *up, const st
     if (!r) ensure(pre_start_add_to_selection(app, &only) == 0);
     if (!r) r = apply_scale(&up->scale, app);
     if (!r) r = up_check_attach_options(up, app, &only);
+    if (!r) r = source_data_check_kept(c, app, &only);
     ensure(compose_inactive(p, &keep) == 0);
     up->images.uncertain = &uncertain;
     if (!r) r = provide_images(cli, c, up, p, &only, app, a);

@@ -82,13 +82,22 @@ static void warn_if_differs_from_deployed(struct client *c, const struct compose
     if (client_try(c, ORLOP__METHOD__DRY_RUN, &dry, a, &plan, NULL) == 0) warn_changed(plan, names);
 }
 
+/* A source deploys its own reading of the file, with other mounts and variables. */
+static bool has_source(struct client *c, char *app, struct arena *a) {
+    Orlop__SourceListRequest q = ORLOP__SOURCE_LIST_REQUEST__INIT;
+    const Orlop__SourceList *list;
+    q.app = app;
+    return client_try(c, ORLOP__SOURCE_METHOD__SOURCE_LIST, &q, a, &list, NULL) == 0 &&
+           list->n_sources > 0;
+}
+
 void file_changed_warn(struct cli *cli, const struct args *names) {
     struct compose_project *p = NULL;
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__App *app;
     if (stored_variables_load_quietly(cli, NULL, &c, &p) == 0 &&
-        compose_to_manifest(p, &a, &app) == 0)
+        compose_to_manifest(p, &a, &app) == 0 && !has_source(c, app->name, &a))
         warn_if_differs_from_deployed(c, p, app, names, &a);
     compose_project_free(p);
 }

@@ -140,9 +140,29 @@ case_add_tells_everything_at_once() {
     finish needs
 }
 
+case_up_in_a_clone_does_not_hide_the_data() {
+    repository clone && compose 1 'volumes: ["./data:/data"]' && start clone
+    inside clone 'echo precious >/data/file'
+    expect_absent "the advice of a restart" "orlop up" sh -c "'$ORLOP_BUILD/cli/orlop' -p clone restart 2>&1"
+    expect_output 3 "web would start without its data at /data" orlop -p clone up
+
+    echo "-- the mount that it suggests has the data, with up and with the source"
+    compose 2 "volumes: [$(tail -n 1 <<<"$out")]" "volumes: {checkout-data: {}}"
+    expect_code 0 orlop -p clone up
+    expect "the data" precious "$(inside clone 'cat /data/file')"
+    compose 3 'volumes: ["./data:/data"]' && deploy clone
+    expect "the data after the next commit" precious "$(inside clone 'cat /data/file')"
+
+    expect_code 0 orlop -p clone down
+    expect_code 0 orlop source resume clone
+    expect_code 0 orlop source sync clone --wait
+    expect "the data after down" precious "$(inside clone 'cat /data/file')"
+    finish clone
+}
+
 case_variables_take_the_place_of_dot_env() {
     repository dotenv && compose 1 'env_file: .env' && push first
-    expect_output 3 "is not in the repository.*orlop env import .env" add dotenv
+    expect_output 3 "is not in the repository.*orlop -p dotenv env import .env" add dotenv
     echo A=1 >"$test_dir/.env"
     expect_code 0 orlop -p dotenv env import "$test_dir/.env"
     expect_code 0 orlop source sync dotenv --redeploy
