@@ -28,13 +28,15 @@ static int fail_with_names(const struct strv *names) {
         names->n, text);
 }
 
-static int fail_with_file(const char *path) {
+static int fail_with_file(const char *app, const char *path) {
     if (str_eq(path, ".env")) /* the app's variables take its place */
-        return cli_fail(EXIT_MANIFEST, ".env is not in the repository; store its variables with "
-                                       "`orlop env import .env`");
+        return cli_fail(EXIT_MANIFEST,
+                        ".env is not in the repository; store its variables with "
+                        "`orlop -p %s env import .env`",
+                        app);
     return cli_fail(EXIT_MANIFEST,
-                    "%s is not in the repository; store it with `orlop env set --path %s`", path,
-                    path);
+                    "%s is not in the repository; store it with `orlop -p %s env set --path %s`",
+                    path, app, path);
 }
 
 int obstacles_check_missing_values(const struct compose_project *survey) {
@@ -45,7 +47,7 @@ int obstacles_check_missing_values(const struct compose_project *survey) {
 
     report_forget_errors(); /* most follow from these */
     if (variables.n) (void) fail_with_names(&variables);
-    for (size_t i = 0; i < files.n; i++) (void) fail_with_file(files.v[i]);
+    for (size_t i = 0; i < files.n; i++) (void) fail_with_file(compose_name(survey), files.v[i]);
     return EXIT_MANIFEST;
 }
 
@@ -90,11 +92,11 @@ int obstacles_check_builds(const Orlop__SourceSettings *m, struct compose_projec
         const struct compose_build *b;
         if (!compose_pull_of(p, s->name).built) continue;
         if (!source_builds(m) && !strchr(s->image, '/'))
-            return cli_fail(
-                EXIT_NOT_PERMITTED,
-                "service %s has `build`; to allow that, add the source again with --replace and "
-                "--build",
-                s->name);
+            return cli_fail(EXIT_NOT_PERMITTED,
+                            "service %s has `build`; to allow that, repeat the whole `source add` "
+                            "command with --replace and "
+                            "--build",
+                            s->name);
         if (source_builds(m) && compose_build_of(p, s->name, &b) == 0 &&
             (compose_is_git_url(b->context) || b->ssh))
             return cli_fail(EXIT_MANIFEST,

@@ -6,6 +6,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "scheduler/state/release/app_history.h"
 #include "scheduler/state/state_feature.h"
 
 /* Cluster-wide commands reject --tenant. */
@@ -19,9 +20,11 @@ static bool command_needs_tenant_option(const char *command) {
 }
 
 struct hint_target command_hint_target(const struct app *a) {
-    if (!a) return (struct hint_target){"", ""};
+    if (!a) return (struct hint_target){.tenant = "", .git_app = ""};
     const bool from_git = STATE_FEATURES_CALL(deploys_app, a);
-    return (struct hint_target){a->owner.set ? a->owner.name : "", from_git ? a->name : ""};
+    return (struct hint_target){.tenant = a->owner.set ? a->owner.name : "",
+                                .git_app = from_git ? a->name : "",
+                                .is_rolled_back = from_git && app_history_accepted_was_rollback(a)};
 }
 
 void command_hint_adapt(const char *text, struct hint_target target, char *to, size_t size) {
@@ -31,9 +34,11 @@ void command_hint_adapt(const char *text, struct hint_target target, char *to, s
         at += strlen(program);
         const int before = (int) (at - text);
         if (*target.git_app && str_starts(at, "up`")) {
-            len += (size_t) snprintf(to + len, size - len,
-                                     "%.*s`git push` or `orlop source sync --redeploy %s",
-                                     before - (int) strlen(program), text, target.git_app);
+            len += (size_t) snprintf(
+                to + len, size - len, "%.*s%s %s", before - (int) strlen(program), text,
+                target.is_rolled_back ? "`orlop restart -p"
+                                      : "`git push` or `orlop source sync --redeploy",
+                target.git_app);
             text = at + strlen("up");
         } else if (*target.tenant && command_needs_tenant_option(at)) {
             len += (size_t) snprintf(to + len, size - len, "%.*s--tenant %s ", before, text,

@@ -7,12 +7,13 @@
 
 #include "scheduler/state/state.h"
 
-/* Both fields may be "". */
+/* Both names may be "". */
 struct hint_target {
     /* Adds --tenant. Without it, an administrator who pastes a command would act on another app of the same name. */
     const char *tenant;
     /* An app that is deployed from Git. Its user may have no checkout for `orlop up`, which the next commit undoes. */
     const char *git_app;
+    bool is_rolled_back; /* deploying its commit again would undo that */
 };
 
 /* Borrows from A, which may be NULL. */

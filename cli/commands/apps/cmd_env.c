@@ -65,7 +65,8 @@ static int check_can_deploy(const char *app, const Orlop__SourceInfo *source) {
                         app);
     if (str_eq(source->state, "changed"))
         return cli_fail(EXIT_FAILED,
-                        "--deploy would deploy the source's commit over a manual change: %s. Omit "
+                        "nothing was saved: --deploy would deploy the source's commit over a "
+                        "manual change: %s. Omit "
                         "it; 'orlop source sync %s --redeploy' does that on purpose",
                         render_printable(source->detail), app);
     return 0;

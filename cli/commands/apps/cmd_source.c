@@ -93,7 +93,7 @@ static void print_next_steps(const char *app, const Orlop__SourceRun *run, bool 
         render_message("Review it, then run: orlop source sync %s --approve %s", app,
                        run->commit->id);
     else if (run->n_missing_variables)
-        render_message("Then run: orlop source sync %s --redeploy", app);
+        render_message("When all of that is done, run: orlop source sync %s --redeploy", app);
     else if (!needs_login)
         render_message("'orlop source logs %s' shows the output, and 'orlop source sync %s "
                        "--redeploy' tries again",

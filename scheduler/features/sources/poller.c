@@ -123,13 +123,21 @@ static const char *state_of_jobs(const struct watch *w, const Orlop__StoredSourc
     return "waiting";
 }
 
-/* What the owner should know about a commit that serves; "" if there is nothing. */
-static const char *note_on_values(const struct state *s, const Orlop__StoredSource *m) {
-    if (m->runs[0]->variables_idx != variables_version(s, m->settings->app))
-        return "the app's variables have changed; `orlop source sync --redeploy` deploys them";
-    if (m->runs[0]->sops_values_differ)
-        return "encrypted values differ from their unencrypted reading; see `orlop source logs`";
-    return "";
+/* What the owner should know about a commit that serves, if anything. */
+static void describe_serving_commit(const struct state *s, const Orlop__StoredSource *m,
+                                    char detail[static ERR_TEXT_MAX]) {
+    const char *app = m->settings->app;
+    if (m->runs[0]->variables_idx != variables_version(s, app))
+        snprintf(detail, ERR_TEXT_MAX,
+                 "the app's variables have changed; `orlop source sync --redeploy %s` deploys them",
+                 app);
+    else if (m->runs[0]->sops_values_differ)
+        snprintf(
+            detail, ERR_TEXT_MAX,
+            "encrypted values differ from their unencrypted reading; see `orlop source logs %s`",
+            app);
+    else if (*m->runs[0]->promoted_from)
+        snprintf(detail, ERR_TEXT_MAX, "promoted from %s", m->runs[0]->promoted_from);
 }
 
 static const char *state_of_release(struct sched *s, const struct watch *w,
@@ -141,10 +149,7 @@ static const char *state_of_release(struct sched *s, const struct watch *w,
                                          [COMMIT_FAILED] = "rollout-failed",
                                          [COMMIT_CHANGED] = "changed"};
     const enum commit_release release = commit_release_of(s, m->settings->app, m->runs[0], detail);
-    if (release == COMMIT_SERVES && !*detail)
-        snprintf(detail, ERR_TEXT_MAX, "%s", note_on_values(&s->state, m));
-    if (release == COMMIT_SERVES && !*detail && *m->runs[0]->promoted_from)
-        snprintf(detail, ERR_TEXT_MAX, "promoted from %s", m->runs[0]->promoted_from);
+    if (release == COMMIT_SERVES && !*detail) describe_serving_commit(&s->state, m, detail);
     const bool knows_head = w && w->checked_ms;
     return release == COMMIT_SERVES && !knows_head ? "checking" : states[release];
 }

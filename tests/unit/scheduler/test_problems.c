@@ -191,16 +191,16 @@ static void test_tenant_hints(void **state) {
     static const char hint[] = "`orlop up`, `orlop node ls`, `orlop ps`";
     char text[100];
     (void) state;
-    command_hint_adapt(hint, (struct hint_target){"", ""}, text, sizeof text);
+    command_hint_adapt(hint, (struct hint_target){"", "", false}, text, sizeof text);
     assert_string_equal(text, hint);
-    command_hint_adapt(hint, (struct hint_target){"t", ""}, text, sizeof text);
+    command_hint_adapt(hint, (struct hint_target){"t", "", false}, text, sizeof text);
     assert_string_equal(text, "`orlop --tenant t up`, `orlop node ls`, `orlop --tenant t ps`");
-    command_hint_adapt(hint, (struct hint_target){"t", ""}, text, 10);
+    command_hint_adapt(hint, (struct hint_target){"t", "", false}, text, 10);
     assert_string_equal(text, "`orlop --");
 }
 
 static void test_hints_for_a_git_app(void **state) {
-    const struct hint_target shop = {"", "shop"};
+    const struct hint_target shop = {"", "shop", false}, rolled_back = {"", "shop", true};
     char text[100];
     (void) state;
     command_hint_adapt("`orlop up`, not `orlop up --no-start`", shop, text, sizeof text);
@@ -208,6 +208,8 @@ static void test_hints_for_a_git_app(void **state) {
         text, "`git push` or `orlop source sync --redeploy shop`, not `orlop up --no-start`");
     command_hint_adapt("`orlop up`, `orlop up`", shop, text, 10);
     assert_string_equal(text, "`git push");
+    command_hint_adapt("run `orlop up`", rolled_back, text, sizeof text);
+    assert_string_equal(text, "run `orlop restart -p shop`");
 }
 
 static void test_availability(void **state) {
