@@ -20,19 +20,28 @@ static char *revision_of(const Orlop__ImageInfo *image) {
     return NULL;
 }
 
-static int check_service(struct client *c, const Orlop__Service *s, const char *commit,
-                         bool *ret_awaited) {
-    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+/* *RET is the label of S's pinned image, in A, or NULL. Returns an exit code. */
+static int read_revision(struct client *c, const Orlop__Service *s, struct arena *a, char **ret) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     Orlop__ImageInfo *image;
     auto_free char *pinned =
         need(mem_printf("%.*s@%s", (int) strcspn(s->image, "@"), s->image, s->image_digest));
     q.name = pinned;
-    const int r = client_call(c, ORLOP__METHOD__IMAGE_RESOLVE, &q, &a, &image);
-    if (r) return r;
+    const int r = client_call(c, ORLOP__METHOD__IMAGE_RESOLVE, &q, a, &image);
+    *ret = r ? NULL : revision_of(image);
+    return r;
+}
 
-    char *revision = revision_of(image);
-    if (revision && strlen(revision) >= SHORT_ID_LEN && str_starts(commit, revision)) return 0;
+static bool names_commit(const char *revision, const char *commit) {
+    return strlen(revision) >= SHORT_ID_LEN && str_starts(commit, revision);
+}
+
+static int check_service(struct client *c, const Orlop__Service *s, const char *commit,
+                         bool *ret_awaited) {
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    char *revision;
+    const int r = read_revision(c, s, &a, &revision);
+    if (r || (revision && names_commit(revision, commit))) return r;
 
     *ret_awaited = true;
     if (!revision)
@@ -56,4 +65,22 @@ int ci_images_check(struct client *c, struct compose_project *p, const Orlop__Ap
         }
     }
     return r;
+}
+
+bool ci_images_warn_if_stale(struct client *c, struct compose_project *p, const Orlop__App *app,
+                             const char *commit) {
+    bool has_warned = false;
+    for (size_t i = 0; i < app->n_services; i++) {
+        const Orlop__Service *s = app->services[i];
+        SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+        char *revision = NULL;
+        if (compose_pull_of(p, s->name).built && *s->image_digest)
+            (void) read_revision(c, s, &a, &revision); /* no label, no warning */
+        if (!revision || names_commit(revision, commit)) continue;
+
+        render_message("orlop: warning: %s is the image of commit %.7s, not of %.7s", s->image,
+                       render_printable(revision), commit);
+        has_warned = true;
+    }
+    return has_warned;
 }

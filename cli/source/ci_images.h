@@ -10,5 +10,8 @@
  * image, or that of another commit. Prints errors and returns an exit code. */
 must_use int ci_images_check(struct client *c, struct compose_project *p, const Orlop__App *app,
                              const char *commit, bool *ret_awaited);
+/* For a source that does not wait. Returns whether the label of such an image names another commit. */
+bool ci_images_warn_if_stale(struct client *c, struct compose_project *p, const Orlop__App *app,
+                             const char *commit);
 
 #endif

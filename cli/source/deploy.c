@@ -77,9 +77,13 @@ static int get_images(struct pipeline_run *run, const struct app_images *how, Or
     report->outage = r && image_pull_has_met_outage();
     report->temporary = r == EXIT_NOT_RUNNING;
     if (!r) report_forget_errors();
-    const bool may_wait =
-        run->job->settings->image_wait_seconds && !run->job->promotion && !report->outage;
-    if (!may_wait || (r && r != EXIT_MANIFEST)) return r;
+    if (builds_images(run->job) || run->job->promotion) return r;
+
+    const bool waits = run->job->settings->image_wait_seconds;
+    if (!r && !waits)
+        report->has_stale_image =
+            ci_images_warn_if_stale(how->client, how->project, app, run->commit->id);
+    if (!waits || report->outage || (r && r != EXIT_MANIFEST)) return r;
 
     const int checked =
         ci_images_check(how->client, how->project, app, run->commit->id, &report->awaits_image);
@@ -257,6 +261,7 @@ static int interpret_report(struct source_worker *w, const struct report *report
         run->result = report->changed ? deployed : unchanged;
         run->revision = report->revision;
         run->sops_values_differ = report->sops_values_differ;
+        run->has_stale_image = report->has_stale_image;
         return 0;
     }
 

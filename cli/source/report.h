@@ -19,7 +19,7 @@ struct report {
     bool changed;
     bool temporary; /* the failure is not caused by the commit */
     bool outage;    /* its cause is a registry that is unavailable */
-    bool awaits_image;
+    bool awaits_image, has_stale_image;
     bool sops_values_differ;
     size_t len;
     uint8_t details[REPORT_BYTES]; /* a SourceRun with `errors`, and the fields after it */

@@ -127,7 +127,12 @@ static const char *state_of_jobs(const struct watch *w, const Orlop__StoredSourc
 static void describe_serving_commit(const struct state *s, const Orlop__StoredSource *m,
                                     char detail[static ERR_TEXT_MAX]) {
     const char *app = m->settings->app;
-    if (m->runs[0]->variables_idx != variables_version(s, app))
+    if (m->runs[0]->has_stale_image)
+        snprintf(detail, ERR_TEXT_MAX,
+                 "it runs an image of another commit; once CI has pushed, run `orlop source sync "
+                 "--redeploy %s`, or add the source with --wait-for-images",
+                 app);
+    else if (m->runs[0]->variables_idx != variables_version(s, app))
         snprintf(detail, ERR_TEXT_MAX,
                  "the app's variables have changed; `orlop source sync --redeploy %s` deploys them",
                  app);
@@ -445,7 +450,7 @@ static void on_deployed(void *ctx, Orlop__SourceResult *result) {
     if (w->sched->state.rules < RULES_SOPS_SETTINGS) result->run->sops_values_differ = false;
     if (w->sched->state.rules < RULES_SOURCE_REPORTS) {
         result->run->n_errors = result->run->n_missing_variables = result->run->n_builds = 0;
-        result->run->needs_approval = false;
+        result->run->needs_approval = result->run->has_stale_image = false;
     }
     log_info("source.run", "app=%s commit=%s result=%s", w->app, w->head, result->run->result);
     propose_source_progress(w, result, on_run_logged);

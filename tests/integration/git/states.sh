@@ -159,6 +159,15 @@ case_waits_for_the_image_from_ci() {
     expect_code 0 add late --replace --wait-for-images 1s --every 1s
     push "CI never builds it"
     expect_output 3 "rejected: .*not of ${commit:0:7}" orlop source sync late
+
+    echo "-- a source that does not wait says what it runs"
+    expect_code 0 add late --replace
+    push "CI is late again"
+    expect_output 0 "warning: .*late:main is the image of commit" orlop source sync --wait late
+    expect_match "the state" "image of another commit" "$(state late)"
+    ci_push late:main "$commit"
+    expect_code 0 orlop source sync --redeploy --wait late
+    expect_absent "the state" "another commit" state late
     finish late
 }
 
