@@ -48,8 +48,11 @@ static int choose_url(struct client *c, bool remote, bool for_others,
     }
     if (remote) (void) host_from_ip(&peer_ip, address);
     const char *host = *m->tls_name ? m->tls_name : address;
-    snprintf(ret->url, sizeof ret->url, strchr(host, ':') ? "https://[%s]:%u" : "https://%s:%u",
-             host, m->tls_port);
+    if (str_starts(host, "*."))
+        snprintf(ret->url, sizeof ret->url, "https://api%s:%u", host + 1, m->tls_port);
+    else
+        snprintf(ret->url, sizeof ret->url, strchr(host, ':') ? "https://[%s]:%u" : "https://%s:%u",
+                 host, m->tls_port);
     return 0;
 }
 

@@ -97,11 +97,12 @@ enum {
     RULES_OWN_ROUTES = 10,     /* Routing.api_host and webhook_host */
     RULES_IMAGE_WAIT = 10,     /* SourceSettings.image_wait_seconds */
     RULES_PROMOTION = 10,      /* SourcePromoteRequest and SourceSettings.promote_only */
-    RULES_UNPRIVILEGED_BUILDS = 10, /* BuildPermission; nodes read BuildNode.unprivileged */
-    RULES_CHECKOUT_MOUNTS = 10,     /* Mount.of_checkout and TaskStatus.displaced_files */
-    RULES_SOURCE_REPORTS = 10,      /* SourceRun.errors, and the fields after it */
-    RULES_VARIABLES = 10,           /* VariableChangeRequest */
-    RULES_SOPS_SETTINGS = 10,       /* SourceSettings.sops_values and SourceKeyChangeRequest */
+    RULES_UNPRIVILEGED_BUILDS = 10,   /* BuildPermission; nodes read BuildNode.unprivileged */
+    RULES_CHECKOUT_MOUNTS = 10,       /* Mount.of_checkout and TaskStatus.displaced_files */
+    RULES_SOURCE_REPORTS = 10,        /* SourceRun.errors, and the fields after it */
+    RULES_SANDBOX_FIRST_TIMEOUT = 10, /* Sandbox.first_timeout_ms */
+    RULES_VARIABLES = 10,             /* VariableChangeRequest */
+    RULES_SOPS_SETTINGS = 10,         /* SourceSettings.sops_values and SourceKeyChangeRequest */
     RULES_ZERO_OOM_SCORE = 10, /* Service.oom_score_adj_is_zero, not part of a service's hash */
 
     RULES_NEWEST = 10,

@@ -63,6 +63,17 @@ static void unescape_file_name(char *name) {
     *name = 0;
 }
 
+/* Returns whether the part is a file. The form field "file" is one even without a file name. */
+static bool find_file_name(const char *disposition, char ret[static PATH_MAX]) {
+    if (find_parameter(disposition, "filename", ret, PATH_MAX)) {
+        unescape_file_name(ret);
+        return true;
+    }
+    const bool is_file = find_parameter(disposition, "name", ret, PATH_MAX) && str_eq(ret, "file");
+    *ret = '\0';
+    return is_file;
+}
+
 /* This function and read_part_data() return 1 if the parser's state has changed. The rest of the delimiter line
  * is parsed as the head's first line. */
 static int read_part_head(struct multipart *m) {
@@ -74,9 +85,7 @@ static int read_part_head(struct multipart *m) {
     }
     const ssize_t len = http1_parse_head(m->pending.data, m->pending.len, &head);
     if (len <= 0) return len < 0 ? -EBADMSG : 0;
-    const bool is_file =
-        find_parameter(http1_field(&head, "Content-Disposition"), "filename", name, sizeof name);
-    if (is_file) unescape_file_name(name);
+    const bool is_file = find_file_name(http1_field(&head, "Content-Disposition"), name);
     int r = is_file ? m->ops->open(m->ctx, name) : 0;
     m->state = is_file ? MULTIPART_FILE : MULTIPART_SKIP;
     buf_consume(&m->pending, (size_t) len);

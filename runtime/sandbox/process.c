@@ -37,17 +37,13 @@ static struct list processes = {&processes, &processes};
 
 /* --- output --- */
 
-/* Signals the command's whole process group. */
-static void signal_process(const struct process *p, int number) {
-    (void) kill(-p->s.pid, number);
-}
-
-/* Kills the command once its deadline has passed. Returns the timeout for the next poll, in ms. */
+/* Kills the command once its deadline has passed, but as in E2B not its children, which are often servers. Returns the timeout
+ * for the next poll, in ms. */
 static int enforce_deadline(struct process *p) {
     const int64_t left = p->timed_out ? INT64_MAX : p->deadline_ms - clock_mono_ms();
     if (left > 0) return left < STREAM_KEEPALIVE_MS ? (int) left : STREAM_KEEPALIVE_MS;
     p->timed_out = true;
-    signal_process(p, SIGKILL);
+    (void) kill(p->s.pid, SIGKILL);
     return 0;
 }
 
@@ -96,20 +92,27 @@ static size_t read_output_into_frame(struct process *p, int stream, struct buf *
     return (size_t) n;
 }
 
-static void relay_until_exit(struct process *p, struct buf *frames) {
-    for (;;) {
-        struct pollfd fds[] = {
-            {p->s.output[0], POLLIN, 0}, {p->s.output[1], POLLIN, 0}, {p->s.pidfd, POLLIN, 0}};
+/* Children may write after the command has exited, as in `exec > >(tee log)`. */
+static bool awaits_output(const struct process *p) {
+    return !p->s.terminal && !p->timed_out && (p->s.output[0] >= 0 || p->s.output[1] >= 0);
+}
+
+/* The command is not reaped meanwhile, so its PID stays its own. */
+static void relay_until_end(struct process *p, struct buf *frames) {
+    for (bool has_exited = false; !has_exited || awaits_output(p);) {
+        struct pollfd fds[] = {{p->s.output[0], POLLIN, 0},
+                               {p->s.output[1], POLLIN, 0},
+                               {has_exited ? -1 : p->s.pidfd, POLLIN, 0}};
         if (poll(fds, array_len(fds), enforce_deadline(p)) == 0)
             frame_add_json(frames, json_pack("{s:{s:{}}}", "event", "keepalive"));
-        if (fds[2].revents) return;
+        has_exited |= fds[2].revents != 0;
         for (int i = 0; i < 2; i++)
             if (fds[i].revents) (void) read_output_into_frame(p, i, frames);
         broadcast(p, frames);
     }
 }
 
-/* Reads no more than the stream held at the exit, because a child may write forever. */
+/* Reads no more than the stream holds now, because a child may write forever. */
 static void relay_remaining_output(struct process *p, int stream, struct buf *frames) {
     int left = TERMINAL_BUFFER_BYTES;
     if (!p->s.terminal && ioctl(p->s.output[stream], FIONREAD, &left) < 0) return;
@@ -123,8 +126,8 @@ static void add_exit_frames(const struct process *p, struct buf *frames) {
     char status[48];
     int wait_status = 0;
     (void) waitpid(p->s.pid, &wait_status, 0);
-    if (p->timed_out && WIFSIGNALED(wait_status)) {
-        frame_add_end(frames, -ETIME, "the command has timed out, and was killed");
+    if (p->timed_out) {
+        frame_add_end(frames, -ETIME, "the command has timed out");
         return;
     }
     const bool exited = WIFEXITED(wait_status);
@@ -173,7 +176,7 @@ int process_start(struct request *q, struct err *err) {
     pthread_mutex_unlock(&lock);
 
     buf_init(&frames, 8 * OUTPUT_BYTES);
-    relay_until_exit(&p, &frames);
+    relay_until_end(&p, &frames);
     pthread_mutex_lock(&lock);
     list_del(&p.link);
     pthread_mutex_unlock(&lock);
@@ -270,7 +273,7 @@ int process_send_signal(struct request *q, struct err *err) {
         return err_say(err, -EINVAL, "the signal must be SIGNAL_SIGTERM or SIGNAL_SIGKILL");
     const struct process *p = find_process_and_lock(q, err);
     if (!p) return -ENOENT;
-    signal_process(p, (int) number);
+    (void) kill(-p->s.pid, (int) number); /* its children would keep its output open */
     pthread_mutex_unlock(&lock);
     return response_send_json(q, json_object());
 }

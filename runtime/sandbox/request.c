@@ -177,8 +177,9 @@ int64_t request_deadline_ms(const struct request *q) {
 
 /* --- the response --- */
 
-static void add_head(struct buf *to, unsigned status, const char *type, int64_t length) {
-    buf_printf(to, "HTTP/1.1 %u \r\nConnection: close\r\n", status);
+static void add_head(struct buf *to, unsigned status, const char *type, int64_t length,
+                     const char *headers) {
+    buf_printf(to, "HTTP/1.1 %u \r\nConnection: close\r\n%s", status, headers);
     if (type) buf_printf(to, "Content-Type: %s\r\n", type);
     if (length >= 0) buf_printf(to, "Content-Length: %jd\r\n", (intmax_t) length);
     buf_puts(to, "\r\n");
@@ -193,11 +194,16 @@ static int send_and_free_buffer(struct request *q, struct buf *text) {
     return r;
 }
 
-int response_send_head(struct request *q, unsigned status, const char *type, int64_t length) {
+int response_send_head_with(struct request *q, unsigned status, const char *type, int64_t length,
+                            const char *headers) {
     struct buf text;
     buf_init(&text, HTTP1_HEAD_MAX);
-    add_head(&text, status, type, length);
+    add_head(&text, status, type, length, headers);
     return send_and_free_buffer(q, &text);
+}
+
+int response_send_head(struct request *q, unsigned status, const char *type, int64_t length) {
+    return response_send_head_with(q, status, type, length, "");
 }
 
 static int send_json(struct request *q, unsigned status, json_t *value) {
@@ -206,7 +212,7 @@ static int send_json(struct request *q, unsigned status, json_t *value) {
     json_decref(value);
     if (!body) return -ENOMEM;
     buf_init(&text, SIZE_MAX / 2);
-    add_head(&text, status, "application/json", (int64_t) strlen(body));
+    add_head(&text, status, "application/json", (int64_t) strlen(body), "");
     buf_puts(&text, body);
     return send_and_free_buffer(q, &text);
 }

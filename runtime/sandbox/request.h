@@ -44,6 +44,9 @@ int64_t request_deadline_ms(const struct request *q);
 /* LENGTH -1: the body ends with the connection. */
 must_use int response_send_head(struct request *q, unsigned status, const char *type,
                                 int64_t length);
+/* HEADERS are complete lines. */
+must_use int response_send_head_with(struct request *q, unsigned status, const char *type,
+                                     int64_t length, const char *headers);
 must_use int response_send_json(struct request *q, json_t *value); /* TAKES VALUE */
 must_use int response_begin_stream(struct request *q);
 void response_send_error(struct request *q, int code, const char *text);

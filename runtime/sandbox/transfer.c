@@ -12,6 +12,7 @@
 #include <unistd.h>
 #include <zlib.h>
 
+#include "download.h"
 #include "entry.h"
 #include "handlers.h"
 #include "multipart.h"
@@ -30,19 +31,34 @@ static int open_regular(const char *path, int flags, struct stat *ret, struct er
                    S_ISDIR(ret->st_mode) ? "a directory" : "not a regular file");
 }
 
+/* LENGTH -1: until its end. */
+static int send_file(struct request *q, int fd, int64_t length) {
+    for (uint64_t left = length < 0 ? UINT64_MAX : (uint64_t) length; left;) {
+        const ssize_t n = read(fd, q->buffer, left < sizeof q->buffer ? left : sizeof q->buffer);
+        if (n <= 0) return n < 0 ? -errno : 0;
+        const int r = fd_write_all(q->fd, q->buffer, (size_t) n);
+        if (r < 0) return r;
+        left -= (uint64_t) n;
+    }
+    return 0;
+}
+
 int transfer_download(struct request *q, struct err *err) {
     auto_account struct account a = {0};
     char path[PATH_MAX];
-    struct stat st;
+    struct stat st = {0};
     int r = account_load(q->user, &a, err);
     if (r == 0) r = account_resolve_path(&a, request_query(q, "path"), path, err);
     auto_fd int fd = r < 0 ? r : open_regular(path, O_RDONLY, &st, err);
     if (fd < 0) return fd;
+
     /* The files of /proc and /sys have no blocks, and their st_size is meaningless. */
-    r = response_send_head(q, 200, "application/octet-stream", st.st_blocks ? st.st_size : -1);
-    for (ssize_t n; r == 0 && (n = read(fd, q->buffer, sizeof q->buffer)) != 0;)
-        r = n < 0 ? -errno : fd_write_all(q->fd, q->buffer, (size_t) n);
-    return r;
+    struct download d;
+    download_plan(&q->head, path, st.st_blocks ? st.st_size : -1, &d);
+    if (d.offset && lseek(fd, d.offset, SEEK_SET) < 0)
+        return err_set(err, -errno, "cannot read %s", path);
+    r = response_send_head_with(q, d.status, d.type, d.length, d.headers);
+    return r < 0 ? r : send_file(q, fd, d.length);
 }
 
 /* --- uploads --- */
@@ -189,6 +205,8 @@ int transfer_upload(struct request *q, struct err *err) {
     if (r == 0) r = u.parts ? multipart_init(&parts, type, &ops, &u) : open_upload(&u, "");
     if (r == 0) r = read_upload_body(&u, gzip);
     if (r == 0 && !u.parts) r = close_upload(&u);
+    if (r == 0 && !json_array_size(written) && *request_query(q, "path"))
+        r = err_say(err, -EINVAL, "the form has no field `file`");
     fd_close(&u.fd);
     fd_close(&u.staged);
     multipart_fini(&parts);

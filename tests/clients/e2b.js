@@ -42,6 +42,8 @@ while True:
     if b"Upgrade: websocket" in request:
         c.sendall(b"HTTP/1.1 101 Switching Protocols\\r\\nUpgrade: websocket\\r\\nConnection: Upgrade\\r\\n\\r\\n")
         c.sendall(c.recv(100).upper())
+    elif b"/cut" in request:
+        c.sendall(b"HTTP/1.1 200 OK\\r\\nTransfer-Encoding: chunked\\r\\n\\r\\n4\\r\\npart\\r\\n")
     else:
         c.sendall(b"nonsense\\r\\n\\r\\n" if b"/bad" in request else b"HTTP/1.0 200 OK\\r\\n\\r\\n%d" % count)
     c.close()
@@ -85,6 +87,17 @@ describe("commands", () => {
   it("is killed at its timeout", async () => {
     await assert.rejects(box.commands.run("sleep 1d", { timeoutMs: 1500 }), e2b.TimeoutError);
     await until("it has ended", async () => (await box.commands.list()).length === 0);
+  });
+  it("leaves its children at its timeout", async () => {
+    for (let timeoutMs = 1500; !(await box.files.exists("child")); timeoutMs *= 2) {
+      await assert.rejects(box.commands.run("sleep 1d & echo $! >pid; mv pid child; wait", { timeoutMs }), e2b.TimeoutError);
+      await until("it has ended", async () => (await box.commands.list()).length === 0);
+    }
+    assert.equal(await output(box, "grep -c sleeping /proc/$(cat child)/status; kill $(cat child)"), "1");
+  });
+  it("returns what children write after its exit", async () => {
+    assert.equal(await output(box, "(while grep -qv ') Z' /proc/$$/stat; do :; done; echo late) &"), "late");
+    assert.equal(await output(box, "exec > >(tee log); echo hello"), "hello");
   });
   it("survives a disconnect, and takes input", async () => {
     const first = await box.commands.run("read a; read b; cat; echo $a$b", { background: true, stdin: true, timeoutMs: 0 });
@@ -203,6 +216,37 @@ describe("files", () => {
     assert.equal((await fetch(url, { method: "POST", body: "x" })).status, 401);
     assert.equal((await fetch(await box.downloadUrl("url.txt", { useSignatureExpiration: -10 }))).status, 401);
   });
+  it("are uploaded by a form without a file name", async () => {
+    const post = async (field) => {
+      const form = new FormData();
+      form.append(field, "text");
+      return (await fetch(await box.uploadUrl("form.txt"), { method: "POST", body: form })).status;
+    };
+    assert.deepEqual([await post("other"), await post("file")], [400, 200]);
+    assert.equal(await box.files.read("form.txt"), "text");
+  });
+  it("are downloaded by web pages", async () => {
+    await box.files.writeFiles([{ path: "é.png", data: "0123456789" }, { path: "page.html", data: "<p>" }]);
+    const url = await box.downloadUrl("é.png");
+    const part = async (range) => {
+      const response = await fetch(url, { headers: { Range: `bytes=${range}` } });
+      return `${response.status} ${response.headers.get("Content-Range")} ${await response.text()}`;
+    };
+    assert.deepEqual(await Promise.all(["2-3", "8-", "-3", "8-99", "10-", "3-2", "0-1,4-5"].map(part)), [
+      "206 bytes 2-3/10 23", "206 bytes 8-9/10 89", "206 bytes 7-9/10 789", "206 bytes 8-9/10 89", "416 bytes */10 ",
+      "200 null 0123456789", "200 null 0123456789"]);
+    const { headers } = await fetch(url);
+    assert.deepEqual(
+      ["Content-Type", "Content-Disposition", "Access-Control-Allow-Origin", "Cross-Origin-Resource-Policy"].map((name) => headers.get(name)),
+      ["image/png", "inline; filename*=UTF-8''%C3%A9.png", "*", "cross-origin"]);
+    assert.equal((await fetch(url, { method: "OPTIONS" })).status, 204);
+
+    // Only the sandbox's own host name may serve a page.
+    const page = new URL(await box.downloadUrl("page.html"));
+    assert.equal((await fetch(page)).headers.get("Content-Type"), "application/octet-stream");
+    const [own] = await once(visit(box, 49983, page.pathname + page.search), "response");
+    assert.equal(own.resume().headers["content-type"], "text/html; charset=utf-8");
+  });
   it("report a full disk", async () => {
     await assert.rejects(box.commands.run("for i in $(seq 40); do fallocate -l 8M /full$i || exit 9; done", { user: "root" }), { exitCode: 9 });
     await assert.rejects(box.files.write("bytes", new Blob([Buffer.alloc(16 << 20)])), e2b.NotEnoughSpaceError);
@@ -220,6 +264,18 @@ describe("ports", () => {
     socket.write("echo");
     assert.equal(text((await once(socket, "data"))[0]), "ECHO");
     socket.destroy();
+  });
+  it("keep the connection, and break it for a truncated response", async () => {
+    const headers = { "E2b-Sandbox-Id": box.sandboxId, "E2b-Sandbox-Port": "8000" };
+    await assert.rejects(fetch(`${process.env.E2B_API_URL}/cut`, { headers }).then((response) => response.text()));
+    const agent = new http.Agent({ keepAlive: true, maxSockets: 1 });
+    for (const reused of [false, true]) {
+      const request = http.get(process.env.E2B_API_URL, { headers, agent });
+      (await once(request, "response"))[0].resume();
+      await once(agent, "free");
+      assert.equal(request.reusedSocket, reused);
+    }
+    agent.destroy();
   });
 });
 
@@ -287,7 +343,7 @@ describe("sandboxes", () => {
     assert.deepEqual(await Sandbox.list({ query: { metadata: { job: "other" } } }).nextItems(), []);
 
     const command = await forks[0].commands.run("sleep 1d", { background: true });
-    const ended = assert.rejects(command.wait());
+    const ended = assert.rejects(command.wait(), e2b.TimeoutError);
     assert.equal(await forks[0].kill(), true);
     await ended;
     assert.equal(await forks[0].isRunning(), false);
@@ -308,7 +364,17 @@ describe("sandboxes", () => {
     await until("it pauses", async () => (await copy.getInfo()).state === "paused");
     assert.equal((await get(copy, 8000)).status, 403);
     assert.equal((await get(copy, 8000, "/", { "E2b-Traffic-Access-Token": copy.trafficAccessToken })).body, String(count + 1));
+    assert((await copy.getInfo()).endAt - Date.now() > HOUR / 2, "the automatic resume has shortened its timeout");
     assert.equal(await copy.kill(), true);
+  });
+  it("are created once for an idempotency key", async () => {
+    const post = async () => {
+      const headers = { "X-API-Key": process.env.E2B_API_KEY, "Content-Type": "application/json", "Idempotency-Key": version };
+      return (await fetch(`${process.env.E2B_API_URL}/sandboxes`, { method: "POST", headers, body: '{"templateID": "base"}' })).json();
+    };
+    const created = [...(await Promise.all([post(), post()])), await post()];
+    assert.equal(new Set(created.map((sandbox) => `${sandbox.sandboxID} ${sandbox.envdAccessToken}`)).size, 1);
+    assert.equal(await Sandbox.kill(created[0].sandboxID), true);
   });
   it("keep their files in a pause without memory, and say so", async () => {
     await box.files.write("unsynced", "data");

@@ -225,6 +225,10 @@ void http_omit_common_headers(struct http_request *r) {
     r->omits_common_headers = true;
 }
 
+void http_deauthenticate_after_response(struct http_request *r) {
+    r->ends_authentication = true;
+}
+
 void http_set_body_callback(struct http_request *r,
                             bool (*take)(void *ctx, const char *data, size_t n)) {
     r->take = take;
@@ -382,8 +386,10 @@ static enum MHD_Result on_request(void *cls, struct MHD_Connection *c, const cha
 static void on_completed(void *cls, struct MHD_Connection *c, void **own,
                          enum MHD_RequestTerminationCode why) {
     struct http_request *r = *own;
-    (void) cls, (void) c, (void) why;
+    (void) cls, (void) c;
     if (!r) return;
+    if (r->ends_authentication && why == MHD_REQUEST_TERMINATED_COMPLETED_OK)
+        http_deauthenticate(r);
     *own = NULL;
     list_del(&r->all);
     list_del(&r->unread);

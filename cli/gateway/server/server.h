@@ -81,6 +81,7 @@ void http_server_deauthenticate(struct http_server *s,
                                 const void *bearer); /* deauthenticates its connections */
 const char *http_group(const struct http_request *r);
 void http_deauthenticate(struct http_request *r);
+void http_deauthenticate_after_response(struct http_request *r);
 bool http_is_authenticated(const struct http_request *r);
 
 /* Charges BYTES to R in addition to its body and output. This may disconnect R. */

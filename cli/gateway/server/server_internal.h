@@ -56,6 +56,7 @@ struct http_request {
     bool (*take)(void *ctx, const char *data, size_t n);
     struct strv headers; /* of the response: each name, then its value */
     bool omits_common_headers;
+    bool ends_authentication;
     bool websocket;
     bool line_chunks;
     bool ended;  /* no more output will be added */

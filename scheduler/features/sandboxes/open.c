@@ -85,7 +85,8 @@ static int resume_for_request(struct sched *s, const Orlop__Sandbox *m, struct e
         !sandbox_driver_claim_proposal(s, m->id, m->mod))
         return 0;
     plan_init_sandbox(&plan, &s->state, &a, sched_now_ms(s));
-    int r = run_plan_resume(&plan, m, SANDBOX_DEFAULT_TIMEOUT_MS, true, why);
+    const uint64_t timeout_ms = MAX(m->first_timeout_ms, (uint64_t) SANDBOX_DEFAULT_TIMEOUT_MS);
+    int r = run_plan_resume(&plan, m, timeout_ms, true, why);
     if (r < 0) return r;
     r = a.exhausted ? -ENOMEM
                     : sched_propose_one(s, ORLOP__ENTRY__WHAT_SANDBOX, &plan.change, NULL, NULL);

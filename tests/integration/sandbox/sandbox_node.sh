@@ -158,6 +158,7 @@ case_wildcard_name_with_tls() {
     expect_code 0 orlop init --address 127.0.0.1
     wait_until 60 curl -ksS --resolve "$host:127.0.0.1" "https://$host/" || fail "nothing listens"
     expect_output 0 started curl -fsS --cacert "$ORLOP_STATE_DIR/cluster/ca.pem" --resolve "$host:127.0.0.1" "https://$host/log"
+    expect_output 0 'E2B_API_URL=.?https://api\.sandboxes\.test:7443' acme sandbox env
 }
 
 peak_kib() { awk '/^VmHWM:/ {sum += $2} END {print sum}' "/proc/"{"$(holder scheduler)","$(holder agent)","$(gateway_pid)"}/status; }

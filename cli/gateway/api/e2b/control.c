@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <errno.h>
+#include <openssl/hmac.h>
 
 #include "cli/core/cli.h"
 #include "cli/gateway/api/http_auth.h"
@@ -96,11 +97,25 @@ static void respond_snapshot(struct call *c) {
 
 typedef int control_handler(struct call *c, struct control *x, struct err *err);
 
+/* A sandbox's ID follows from the ID of its request, and opens its ports. So the token is hashed too. */
+static Orlop__RequestId *request_id_of_key(struct call *c, const char *key) {
+    uint8_t hash[EVP_MAX_MD_SIZE];
+    auto_free char *text = need(mem_printf("sandbox %s %s", c->bearer.tenant, key));
+    ensure(HMAC(EVP_sha256(), c->bearer.secret, sizeof c->bearer.secret, (const uint8_t *) text,
+                strlen(text), hash, NULL) != NULL);
+    memcpy(c->id, hash, sizeof c->id);
+    orlop__request_id__init(&c->request_id);
+    c->request_id.client = (ProtobufCBinaryData){.len = sizeof c->id, .data = c->id};
+    c->request_id.number = 1;
+    return &c->request_id;
+}
+
 static int create_sandbox(struct call *c, struct control *x, struct err *err) {
     Orlop__SandboxCreateRequest q = ORLOP__SANDBOX_CREATE_REQUEST__INIT;
     (void) x;
     if (e2b_parse_create_request(&c->arena, c->body, &q, err) < 0) return -EINVAL;
-    q.request = call_next_request_id(c);
+    const char *key = http_header(c->http, "Idempotency-Key");
+    q.request = str_empty(key) ? call_next_request_id(c) : request_id_of_key(c, key);
     call_scheduler_then(c, ORLOP__SANDBOX_METHOD__SANDBOX_CREATE, &q.base, respond_created);
     return 0;
 }

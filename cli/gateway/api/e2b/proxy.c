@@ -14,6 +14,7 @@
 #include "proto/http/http1.h"
 #include "proto/model/sandbox.h"
 #include "sandbox.pb-c.h"
+#include "stream_frames.h"
 
 enum {
     PIECE_BYTES = 32 << 10,
@@ -26,6 +27,7 @@ enum {
     VISITORS_MAX = 512,
     INTERIM_RESPONSES_MAX = 8,
 };
+#define STREAM_TYPE "application/connect+json"
 #define TRAFFIC_TOKEN_HEADER "E2b-Traffic-Access-Token"
 
 struct relay {
@@ -36,7 +38,8 @@ struct relay {
     struct buf head; /* the response, until its head is complete */
     struct http1_body body;
     unsigned interim;
-    bool by_host, connected, chunked, wants_upgrade;
+    struct stream_frames frames; /* only with `is_stream` */
+    bool by_host, connected, chunked, wants_upgrade, is_stream;
 };
 
 static unsigned n_visitors;
@@ -208,15 +211,35 @@ static void fail_relay(struct call *c, unsigned status, const char *text) {
 
 /* The daemon's responses may share the dashboard's origin, and the guest can replace the daemon. */
 static const char *safe_content_type(const struct http1_head *h) {
-    static const char *const types[] = {"application/json", "application/connect+json"};
+    static const char *const types[] = {"application/json", STREAM_TYPE, "image/avif", "image/gif",
+                                        "image/jpeg",       "image/png", "image/webp", "audio/mpeg",
+                                        "audio/wav",        "video/mp4", "video/webm"};
     const char *type = http1_field(h, "Content-Type");
     for (size_t i = 0; type && i < array_len(types); i++)
         if (str_eq(type, types[i])) return types[i];
     return "application/octet-stream";
 }
 
-/* Without a host name of its own, the response has the dashboard's origin. An idle connection would keep its slot. */
-static void relay_headers(struct call *c, const struct http1_head *h, bool upgrades) {
+/* Any web page may use a download: its credentials are in its URL. */
+static void relay_daemon_headers(struct call *c, const struct http1_head *h) {
+    static const char *const relayed[] = {"Accept-Ranges", "Content-Disposition", "Content-Range"};
+    const struct relay *x = c->data;
+    const char *type = http1_field(h, "Content-Type");
+    http_omit_common_headers(c->http);
+    for (size_t i = 0; i < array_len(relayed); i++)
+        if (http1_field(h, relayed[i]))
+            http_set_header(c->http, relayed[i], http1_field(h, relayed[i]));
+
+    http_set_header(c->http, "Content-Type", x->by_host && type ? type : safe_content_type(h));
+    http_set_header(c->http, "Cache-Control", "no-store");
+    http_set_header(c->http, "Cross-Origin-Resource-Policy", "cross-origin");
+    http_set_header(c->http, "Referrer-Policy", "no-referrer");
+    http_set_header(c->http, "X-Content-Type-Options", "nosniff");
+    if (!x->by_host) http_set_header(c->http, "Content-Security-Policy", "sandbox");
+}
+
+/* Without a host name of its own, the response has the dashboard's origin. */
+static void relay_port_headers(struct call *c, const struct http1_head *h, bool upgrades) {
     const struct relay *x = c->data;
     http_omit_common_headers(c->http);
     for (size_t i = 0; i < h->n_fields; i++)
@@ -225,7 +248,9 @@ static void relay_headers(struct call *c, const struct http1_head *h, bool upgra
              !http_auth_list_contains("Set-Cookie Cache-Control Content-Security-Policy",
                                       h->fields[i].name)))
             http_add_header(c->http, h->fields[i].name, h->fields[i].value);
-    if (!upgrades) http_set_header(c->http, "Connection", "close");
+    /* An idle connection would keep its slot. With "Connection: close", Node.js would take a truncated body as complete. */
+    if (!upgrades) http_deauthenticate_after_response(c->http);
+    if (!upgrades) http_set_header(c->http, "Keep-Alive", "timeout=5");
     if (x->by_host) return;
     http_set_header(c->http, "Cache-Control", "no-store");
     http_set_header(c->http, "Content-Security-Policy", "sandbox");
@@ -246,8 +271,11 @@ static int begin_response(struct call *c, const struct http1_head *h) {
     if (read_status(h, &status) < 0 || http1_body_init(&x->body, h, true) < 0) return -EBADMSG;
     if (status < 200 && (status != 101 || !x->wants_upgrade))
         return x->interim++ < INTERIM_RESPONSES_MAX ? 0 : -EBADMSG;
-    if (daemon) http_set_header(c->http, "Cache-Control", "no-store");
-    if (!daemon) relay_headers(c, h, status == 101);
+    if (daemon)
+        relay_daemon_headers(c, h);
+    else
+        relay_port_headers(c, h, status == 101);
+    x->is_stream = daemon && str_eq(safe_content_type(h), STREAM_TYPE);
     if (status == 101) {
         x->body = (struct http1_body){.state = HTTP1_UNTIL_CLOSE};
         x->chunked = false;
@@ -256,8 +284,8 @@ static int begin_response(struct call *c, const struct http1_head *h) {
     }
     if (status == 204 || status == 304) x->body = (struct http1_body){.state = HTTP1_DONE};
     const bool sized = x->body.state == HTTP1_DONE || x->body.state == HTTP1_SIZED;
-    http_stream_sized(c->http, status, daemon ? safe_content_type(h) : NULL,
-                      sized ? x->body.left : HTTP_SIZE_UNKNOWN, call_drained);
+    http_stream_sized(c->http, status, NULL, sized ? x->body.left : HTTP_SIZE_UNKNOWN,
+                      call_drained);
     if (str_eq(http_method(c->http), "HEAD")) x->body.state = HTTP1_DONE;
     return 0;
 }
@@ -269,6 +297,7 @@ static int relay_body(struct call *c, const char *data, size_t len) {
         const ssize_t used = http1_body_next(&x->body, data, len, &payload);
         if (used < 0) return -EBADMSG;
         http_write(c->http, data + (size_t) used - payload, payload);
+        if (x->is_stream) stream_frames_feed(&x->frames, data + (size_t) used - payload, payload);
         data += used;
         len -= (size_t) used;
     }
@@ -310,6 +339,12 @@ static void on_guest_connected(struct call *c, const char *tenant) {
         fail_relay(c, 429, "too many open connections to sandboxes");
 }
 
+/* A guest that is killed also closes its connections. */
+static bool is_complete(const struct relay *x, bool is_closed) {
+    if (x->body.state != HTTP1_UNTIL_CLOSE) return x->body.state == HTTP1_DONE;
+    return is_closed && (!x->is_stream || x->frames.has_ended);
+}
+
 static void on_guest_message(struct call *c, const uint8_t *body, size_t len) {
     struct relay *x = c->data;
     SCOPED_ARENA(a, BUFFER_BYTES);
@@ -319,8 +354,7 @@ static void on_guest_message(struct call *c, const uint8_t *body, size_t len) {
         on_guest_connected(c, m->tenant);
     } else if (!m || (m->data.len && relay_response(c, (char *) m->data.data, m->data.len) < 0)) {
         fail_relay(c, 502, "the sandbox's response is not valid HTTP");
-    } else if (http_has_responded(c->http) &&
-               (x->body.state == HTTP1_DONE || (m->eof && x->body.state == HTTP1_UNTIL_CLOSE))) {
+    } else if (http_has_responded(c->http) && is_complete(x, m->eof)) {
         call_cancel_scheduler_stream(c);
         http_end(c->http);
     } else if (m->eof || m->reset) {
@@ -375,13 +409,28 @@ static struct relay *new_relay(struct call *c) {
     return x;
 }
 
+/* No browser adds credentials of its own to a request for the daemon. */
+static void allow_other_origins(struct http_request *r) {
+    http_set_header(r, "Access-Control-Allow-Origin", "*");
+    http_set_header(r, "Access-Control-Allow-Methods", "GET, POST");
+    http_set_header(r, "Access-Control-Allow-Headers", "*, Authorization");
+    http_set_header(r, "Access-Control-Expose-Headers", "*");
+}
+
 void e2b_relay(struct call *c) {
     struct relay *x = new_relay(c);
     struct err err = {0};
-    if (parse_sandbox_and_credentials(c, &x->open, &err) < 0) {
+    const int r = parse_sandbox_and_credentials(c, &x->open, &err);
+    if (!targets_non_daemon_port(x)) allow_other_origins(c->http);
+    if (!targets_non_daemon_port(x) && str_eq(http_method(c->http), "OPTIONS")) {
+        call_respond_text(c, 204, NULL, "");
+        return;
+    }
+    if (r < 0) {
         call_fail(c, &err);
         return;
     }
+
     write_request_head(c, x);
     http_set_body_callback(c->http, on_request_body);
     open_stream(c);
