@@ -160,8 +160,10 @@ static void print_plan(const struct app_restore *x, const Orlop__SnapRollbackPla
 static int request_plan(const struct app_restore *x, struct arena *a,
                         const Orlop__SnapRollbackPlan **ret, struct err *err) {
     Orlop__SnapRollbackPlan *plan = NULL;
-    int r = client_try(x->client, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_ROLLBACK_PLAN, &x->request, a,
-                       &plan, err);
+    Orlop__SnapRollbackRequest q = x->request;
+    q.keep_as = (char[]){""}; /* it asks for a name */
+    int r =
+        client_try(x->client, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_ROLLBACK_PLAN, &q, a, &plan, err);
     *ret = plan;
     return r;
 }
@@ -172,6 +174,25 @@ static void keep_temp_snapshot_alive(void *ctx) {
     struct err err = {0};
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     (void) request_plan(ctx, &a, &plan, &err);
+}
+
+static int find_snapshot(const struct app_restore *x, char *name) {
+    Orlop__SnapListRequest list = ORLOP__SNAP_LIST_REQUEST__INIT;
+    Orlop__SnapListAnswer *answer;
+    list.name = name;
+    return client_try(x->client, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST, &list, x->arena, &answer,
+                      &(struct err){0});
+}
+
+/* Plans of the same second offer the same name, so another restore may have used it while the user was asked. */
+static void replace_used_snapshot_name(struct app_restore *x) {
+    Orlop__SnapRollbackRequest *q = &x->request;
+    const Orlop__SnapRollbackPlan *plan;
+    if (!*q->keep_as || find_snapshot(x, q->keep_as) < 0) return;
+    if (request_plan(x, x->arena, &plan, &(struct err){0}) < 0 || !*plan->keep_as) return;
+
+    q->keep_as = plan->keep_as;
+    print_whether_old_data_is_kept(stderr, x, plan);
 }
 
 /* A scheduler without this method would ignore a selection, and overwrite the whole app. */
@@ -192,21 +213,18 @@ static int show_and_confirm_plan(struct app_restore *x) {
     print_plan(x, plan);
     if (x->how->keep) q->keep_as = plan->keep_as;
     q->keep_optional = *q->keep_as && *plan->keep_risk;
-    return needs_confirmation(x->how, plan)
-               ? prompt_confirm(keep_temp_snapshot_alive, x, SNAP_TEMPORARY_IDLE_MS / 12)
-               : 0;
+    if (!needs_confirmation(x->how, plan)) return 0;
+
+    r = prompt_confirm(keep_temp_snapshot_alive, x, SNAP_TEMPORARY_IDLE_MS / 12);
+    if (!r) replace_used_snapshot_name(x);
+    return r;
 }
 
 /* --- the restore ----------------------------------------------------------------------------- */
 
 static void print_how_to_recover_old_data(const struct app_restore *x, bool restored) {
     const Orlop__SnapRollbackRequest *q = &x->request;
-    Orlop__SnapListRequest list = ORLOP__SNAP_LIST_REQUEST__INIT;
-    struct err err = {0};
-    Orlop__SnapListAnswer *answer;
-    list.name = q->keep_as;
-    int r = client_try(x->client, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST, &list, x->arena, &answer,
-                       &err);
+    const int r = find_snapshot(x, q->keep_as);
     if (r == 0)
         render_message("%s: to get the replaced data back, run '%s restore %s%s%s --from %s%s%s'%s",
                        q->app, hint_command(), q->app, *q->path ? " " : "",

@@ -211,6 +211,9 @@ only_one_is_left() { [ "$(temporary)" = "$in_use" ]; }
 case_temporary_snapshots() {
     wait_until 180 only_one_is_left || fail "temporary snapshots: $(temporary)"
     write nine
+    local offered
+    offered=$(grep -o 'shop-before-restore-[0-9-]*' waiting.out)
+    orlop snapshot ls -q | grep -qx "$offered" || expect_code 0 orlop snapshot create --name "$offered"
     echo y >waiting
     eventually "to get the replaced data back" cat waiting.out
     expect "the data" "one one one" "$(words)"
