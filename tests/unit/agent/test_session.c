@@ -487,7 +487,10 @@ static void test_standby_support_follows_the_keeper(void **state) {
 static void test_a_tenant_has_a_share_of_what_the_node_says(void **state) {
     static char loud[] = "loud@app", quiet[] = "quiet@app", own[] = "app";
     static struct task tasks[LOUD + 2];
-    Orlop__TaskSpec specs[3] = {{.app = loud}, {.app = quiet}, {.app = own}};
+    Orlop__Service service = ORLOP__SERVICE__INIT;
+    Orlop__TaskSpec specs[3] = {{.app = loud, .spec = &service},
+                                {.app = quiet, .spec = &service},
+                                {.app = own, .spec = &service}};
     const struct astore_task stored[3] = {{.owner = tenant_of(loud), .spec = &specs[0]},
                                           {.owner = tenant_of(quiet), .spec = &specs[1]},
                                           {.spec = &specs[2]}};
