@@ -69,7 +69,9 @@ orlop_fuzz_files(fuzz_restic_output SOURCES agent/backup/tags.c LIBS orlop_backu
 orlop_fuzz_files(fuzz_acme SOURCES runtime/fetch/acme.c runtime/fetch/acme_client.c
   LIBS orlop_identity PkgConfig::libcurl PkgConfig::jansson PkgConfig::libcrypto
   -Wl,--wrap=curl_easy_setopt,--wrap=curl_easy_perform,--wrap=curl_easy_getinfo,--wrap=curl_easy_header,--wrap=poll)
-orlop_fuzz_files(fuzz_sandbox_http SOURCES runtime/sandbox/multipart.c LIBS orlop_http1)
+orlop_fuzz_files(fuzz_sandbox_http SOURCES cli/gateway/api/e2b/stream_frames.c runtime/sandbox/download.c runtime/sandbox/multipart.c
+  LIBS orlop_http1)
+orlop_fuzz_files(fuzz_ssh_files SOURCES cli/core/ssh_files.c LIBS orlop_base)
 orlop_fuzz_files(fuzz_build_frames SOURCES cli/operations/build/channel.c LIBS orlop_proto)
 
 if(ORLOP_SANITIZE STREQUAL "address")

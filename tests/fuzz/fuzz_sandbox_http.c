@@ -3,8 +3,10 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "cli/gateway/api/e2b/stream_frames.h"
 #include "proto/base/mem.h"
 #include "proto/http/http1.h"
+#include "runtime/sandbox/download.h"
 #include "runtime/sandbox/multipart.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -51,6 +53,25 @@ static int decode_parts(const struct http1_head *h, const char *data, size_t siz
     return r;
 }
 
+static int follow_frames(const struct http1_head *h, const char *data, size_t size, size_t step,
+                         struct buf *out) {
+    struct stream_frames s = {0};
+    (void) h, (void) out;
+    for (size_t at = 0; at < size; at += step)
+        stream_frames_feed(&s, data + at, MIN(step, size - at));
+    return s.has_ended;
+}
+
+/* The first line stands in for the file's name. */
+static void check_download(const struct http1_head *h, int64_t size) {
+    struct download d;
+    auto_free char *path = mem_printf("/%s", h->line);
+    download_plan(h, path, size, &d);
+    ensure(d.offset >= 0 && d.length >= 0 && d.offset + d.length <= size);
+    ensure(d.status != 206 || d.length > 0);
+    ensure(!strcmp(d.headers + strlen(d.headers) - 2, "\r\n"));
+}
+
 static void check_head(const struct http1_head *h) {
     ensure(h->n_fields <= HTTP1_FIELDS_MAX && !strpbrk(h->line, "\r\n"));
     for (size_t i = 0; i < h->n_fields; i++)
@@ -59,7 +80,7 @@ static void check_head(const struct http1_head *h) {
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
-    static __typeof__(decode_body) *const decoders[] = {decode_body, decode_parts};
+    static __typeof__(decode_body) *const decoders[] = {decode_body, decode_parts, follow_frames};
     struct http1_head h;
     auto_free char *text = mem_alloc(size + 1);
     memcpy(text, data, size);
@@ -68,6 +89,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     if (n <= 0) return 0;
     ensure(n <= HTTP1_HEAD_MAX && (size_t) n <= size);
     check_head(&h);
+    check_download(&h, (int64_t) size - n);
     for (size_t i = 0; i < array_len(decoders); i++) {
         struct buf whole, split;
         buf_init(&whole, BODY_MAX);
