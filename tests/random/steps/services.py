@@ -35,7 +35,7 @@ async def start(world: World) -> None:
     world.happened("start")
 
 
-@step("rm", needs="!stopped !staged !failure", share=0.15, overlap="never", service="web db files")
+@step("rm", needs="!stopped !staged !failure !cordoned", share=0.15, overlap="never", service="web db files")
 async def recreate(world: World, service: str) -> None:
     await world.orlop(f"rm -f -s {service}", downtime=app.targets_of(service, world.features))
     await roll_out(world)
