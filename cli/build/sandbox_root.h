@@ -5,6 +5,8 @@
 #ifndef ORLOP_CLI_BUILD_SANDBOX_ROOT_H
 #define ORLOP_CLI_BUILD_SANDBOX_ROOT_H
 
+#include <stdbool.h>
+
 #include "proto/base/buf.h"
 #include "proto/base/err.h"
 
