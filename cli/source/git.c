@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <openssl/evp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
@@ -75,6 +76,18 @@ static int add_token(struct buf *config, const char *url, const Orlop__SourceCre
     const int r = jail_write_file("home/credentials", buf_str(&stored), err);
     buf_fini(&stored);
     return r;
+}
+
+/* For polls, to which the server's challenge and the credential helper would add a third of the CPU time. */
+static int write_direct_config(const Orlop__SourceCredentials *m, struct err *err) {
+    auto_free char *plain =
+        need(mem_printf("%s:%s", *m->token_user ? m->token_user : "git", m->token));
+    auto_free unsigned char *encoded = need(mem_alloc(2 * strlen(plain) + 4));
+    EVP_EncodeBlock(encoded, (const unsigned char *) plain, (int) strlen(plain));
+    auto_free char *text =
+        need(mem_printf("[http]\nfollowRedirects = false\nextraHeader = Authorization: Basic %s\n",
+                        (const char *) encoded));
+    return jail_write_file("home/direct", text, err);
 }
 
 int git_write_config_and_credentials(struct source_worker *w, struct err *err) {
@@ -214,6 +227,21 @@ static char *read_new_known_hosts(struct source_worker *w) {
         w, fd, *w->job->credentials->known_hosts ? 0 : SOURCE_CREDENTIAL_MAX, "\n");
 }
 
+static int run_ls_remote(struct source_worker *w, const char *const argv[], char **ret,
+                         struct err *err) {
+    const Orlop__SourceCredentials *m = w->job->credentials;
+    int r = *m->token ? write_direct_config(m, err) : 0;
+    if (r == 0) r = run_git(w, argv, ret, err);
+    const bool is_redirected = r < 0 && strstr(buf_str(&w->log), "URL returned error: 30");
+    if (!*m->token || !is_redirected) return r;
+
+    if (unlink("home/direct") < 0 || unlink("output") < 0)
+        return err_set(err, -errno, "cannot remove a file");
+    buf_reset(&w->log);
+    *err = (struct err){0};
+    return run_git(w, argv, ret, err);
+}
+
 int git_resolve_remote_ref(struct source_worker *w, Orlop__SourceResult *ret, struct err *err) {
     const char *ref = w->job->settings->ref;
     const bool is_full = !*ref || str_starts(ref, "refs/");
@@ -223,6 +251,8 @@ int git_resolve_remote_ref(struct source_worker *w, Orlop__SourceResult *ret, st
     auto_free char *peeled = need(mem_printf("%s^{}", tag));
     /* Otherwise the server sends all its refs, also those of pull requests. */
     const char *const argv[] = {"git",
+                                "-c",
+                                "include.path=/home/direct" /* may be absent */,
                                 "ls-remote",
                                 is_full ? "--quiet" : "--heads",
                                 is_full ? "--quiet" : "--tags",
@@ -232,8 +262,8 @@ int git_resolve_remote_ref(struct source_worker *w, Orlop__SourceResult *ret, st
                                 tag,
                                 peeled,
                                 NULL};
-    char *list;
-    const int r = run_git(w, argv, &list, err);
+    char *list = NULL;
+    const int r = run_ls_remote(w, argv, &list, err);
     if (r == -ENOSPC)
         return err_say(err, r, "git: the server's list of refs exceeds the size limit");
     if (r < 0) return r;
