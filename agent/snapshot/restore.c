@@ -496,6 +496,7 @@ static int move_container_files_aside(const struct restore_dir *f, int dir) {
     if (entry_exists(dir, "begun")) return 0;
     if (*f->what->tree && !entry_exists(dir, "new")) return -ENODATA;
     int r = f->present && !entry_exists(dir, "old") ? move_durably(dir, f->present, "old") : 0;
+    if (r == -ENOENT && !entry_exists(dir, f->present)) r = 0; /* its container was just removed */
     return r < 0 ? r : fd_replace_file(dir, "begun", "", 0, 0600);
 }
 

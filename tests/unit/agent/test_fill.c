@@ -364,6 +364,16 @@ static void test_anonymous_disks_are_not_copied_beyond_the_quota(void **state) {
     assert_int_equal(stage_anonymous(4096, 64 << 10), -EDQUOT);
 }
 
+static void test_a_container_is_removed_during_the_swap(void **state) {
+    (void) state;
+    put("source/0123/_data", "f", "x");
+    capture_source();
+    begin(ORLOP__SNAP_PLACE__KIND__ANONYMOUS, false);
+    assert_int_equal(restore_dir_stage(&fill, &store, NULL), 0);
+    fill.present = "/nonexistent/" PREPARE_ANONYMOUS;
+    assert_int_equal(restore_dir_swap(&fill, NULL), 0);
+}
+
 static const struct snapstore reserved = {.path = "store", .keep_free_bytes = RESERVE_BYTES};
 
 static void test_a_small_quota_is_no_full_disk(void **state) {
@@ -602,6 +612,7 @@ int main(void) {
         TEST(test_too_many_files_of_a_micro_vm_are_never_made),
         TEST(test_a_tenant_brings_no_disk_that_seems_older_than_its_quota),
         TEST(test_anonymous_disks_are_not_copied_beyond_the_quota),
+        TEST(test_a_container_is_removed_during_the_swap),
         TEST(test_a_small_quota_is_no_full_disk),
         TEST(test_folders_do_not_take_the_reserve),
         TEST(test_a_clone_has_a_machine_id_of_its_own),
