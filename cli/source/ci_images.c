@@ -76,7 +76,7 @@ bool ci_images_warn_if_stale(struct client *c, struct compose_project *p, const 
         char *revision = NULL;
         if (compose_pull_of(p, s->name).built && *s->image_digest)
             (void) read_revision(c, s, &a, &revision); /* no label, no warning */
-        if (!revision || names_commit(revision, commit)) continue;
+        if (!revision || !*revision || names_commit(revision, commit)) continue;
 
         render_message("orlop: warning: %s is the image of commit %.7s, not of %.7s", s->image,
                        render_printable(revision), commit);

@@ -83,6 +83,8 @@ static int get_images(struct pipeline_run *run, const struct app_images *how, Or
     if (!r && !waits)
         report->has_stale_image =
             ci_images_warn_if_stale(how->client, how->project, app, run->commit->id);
+    report->awaits_image = run->job->is_recheck && report->has_stale_image;
+    if (report->awaits_image) return EXIT_MANIFEST;
     if (!waits || report->outage || (r && r != EXIT_MANIFEST)) return r;
 
     const int checked =

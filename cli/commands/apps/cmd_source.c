@@ -177,6 +177,11 @@ int source_wait_for_release(struct client *c, Orlop__SourceInfo *m, uint32_t tim
     if (str_eq(m->state, "rollout-failed"))
         return cli_fail(EXIT_DEPLOYMENT, "commit %.7s of %s does not serve: %s", id, m->app,
                         render_printable(m->detail));
+    if (m->last->has_stale_image)
+        return cli_fail(EXIT_DEPLOYMENT,
+                        "commit %.7s of %s runs an image of another commit; a source with "
+                        "--wait-for-images waits for CI",
+                        id, m->app);
     printf("%s: commit %.7s serves\n", m->app, id);
     return EXIT_OK;
 }

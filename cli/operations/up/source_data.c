@@ -30,7 +30,8 @@ static int check_service(const Orlop__Service *s, const Orlop__App *deployed) {
         if (!m || !is_writable_bind(s->mounts[i])) continue;
         r = cli_fail(EXIT_MANIFEST,
                      "service %s would start without its data at %s, which its Git source keeps in "
-                     "a volume. Deploy through the source, or replace the bind mount with:",
+                     "a volume. Deploy through the source, remove the app first with `orlop "
+                     "down`, or replace the bind mount with:",
                      s->name, m->target);
         render_message("    {type: volume, source: %s, target: %s, volume: {subpath: %s}}",
                        m->source, m->target, m->subpath);

@@ -91,7 +91,8 @@ static void judge_services(void *ctx, const Orlop__AppStatusAnswer *status) {
     r->result = COMMIT_ROLLING_OUT;
 }
 
-/* Steps: find the commit's revision; has its rollout failed; has a user changed the app since; do its services serve? */
+/* Steps: find the commit's revision; has its rollout failed; has a user changed the app since; do its services serve,
+ * and with its own images? */
 enum commit_release commit_release_of(struct sched *s, const char *app, const Orlop__SourceRun *run,
                                       char detail[static ERR_TEXT_MAX]) {
     const struct app *a = state_app(&s->state, app);
@@ -110,7 +111,13 @@ enum commit_release commit_release_of(struct sched *s, const char *app, const Or
     if (describe_manual_change(a, written, detail)) return COMMIT_CHANGED;
 
     struct readiness r = {.app = a, .detail = detail};
-    if (app_status_read(s, app, judge_services, &r) == 0) return r.result;
-    snprintf(detail, ERR_TEXT_MAX, "the app's status is unknown: out of memory");
-    return COMMIT_ROLLING_OUT;
+    if (app_status_read(s, app, judge_services, &r) < 0) {
+        snprintf(detail, ERR_TEXT_MAX, "the app's status is unknown: out of memory");
+        return COMMIT_ROLLING_OUT;
+    }
+    if (r.result != COMMIT_SERVES || !run->has_stale_image) return r.result;
+
+    snprintf(detail, ERR_TEXT_MAX,
+             "it runs an image of another commit, until CI has pushed this commit's");
+    return COMMIT_OLD_IMAGE;
 }

@@ -8,6 +8,7 @@
 enum commit_release {
     COMMIT_ROLLING_OUT, /* it is a candidate, or its containers are starting */
     COMMIT_SERVES,      /* it is accepted, and all its services are ready */
+    COMMIT_OLD_IMAGE,   /* the same, but an image is of another commit */
     COMMIT_DEGRADED,    /* it is accepted, and a service that has worked is not ready */
     COMMIT_FAILED,
     COMMIT_CHANGED, /* the app is no longer as the commit defines it */

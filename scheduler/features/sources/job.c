@@ -139,6 +139,7 @@ static int start_worker(struct source_job *j, const struct source_job_options *o
         m.sha256 = strlen(o->head) == 64;
         m.promotion = (void *) (uintptr_t) o->promotion;
         m.dry_run = o->dry_run;
+        m.is_recheck = o->is_recheck;
         add_earlier_builds(&m, o->source);
         m.socket = socket;
         m.age_key = keys.identities;

@@ -14,6 +14,7 @@ struct source_job_options {
     const char *approved;              /* the commit that may take any access; "": none */
     const Orlop__Promotion *promotion; /* NULL: none. FULL_REF and HEAD are its commit */
     bool dry_run;                      /* it may run beside the source's other job */
+    bool is_recheck;                   /* deploy nothing while an image is of another commit */
     /* Called once, unless the job is cancelled. RESULT is borrowed, and the job is freed. */
     void (*done)(void *ctx, Orlop__SourceResult *result);
     void *ctx;

@@ -64,7 +64,9 @@ struct watch {
     int64_t due_ms, started_ms, ended_ms, checked_ms;
     int64_t failing_ms; /* since when deployments of HEAD have failed; 0: none has */
     int64_t retry_ms;   /* when such a deployment may be repeated; 0: none is postponed */
+    int64_t recheck_ms; /* when the registry may be asked again whether an old image is replaced */
     unsigned poll_failures, deploy_failures; /* consecutive ones */
+    bool is_recheck;                         /* the cycle deploys only if that has happened */
     bool awaits_image;                       /* ERROR names an image that CI has yet to push */
     bool is_promoted;                        /* HEAD is the commit of the source's promotion */
     char polled[ID_MAX];                     /* the commit of the ref */
@@ -95,6 +97,10 @@ static bool is_overdue(const struct watch *w, const Orlop__StoredSource *m) {
     return !backs_off && now_ms - w->ended_ms > MAX(3 * interval_ms(m), STALE_MIN_MS);
 }
 
+static bool is_deploying(const struct watch *w, enum phase phase) {
+    return w && w->phase == phase && !w->is_recheck;
+}
+
 /* NULL: the newest commit is written, so its release decides the state. */
 static const char *state_of_jobs(const struct watch *w, const Orlop__StoredSource *m,
                                  const char **ret_detail) {
@@ -106,14 +112,14 @@ static const char *state_of_jobs(const struct watch *w, const Orlop__StoredSourc
         *ret_detail = w->error;
         return "waiting";
     }
-    if (w && w->phase == DEPLOYING) {
+    if (is_deploying(w, DEPLOYING)) {
         *ret_detail = w->error;
         return "deploying";
     }
     if (w && is_overdue(w, m)) return "stale";
     *ret_detail = w && *w->error ? w->error : rejected ? m->runs[0]->error : "";
     if (w && *w->error) return "failed";
-    if (w && (w->phase == QUEUED || (w->phase == LOGGING && !str_eq(w->head, m->handled))))
+    if (is_deploying(w, QUEUED) || (is_deploying(w, LOGGING) && !str_eq(w->head, m->handled)))
         return "deploying";
     if (rejected) return "rejected";
     if (m->n_runs && str_eq(m->runs[0]->commit->id, m->handled)) return NULL;
@@ -127,12 +133,7 @@ static const char *state_of_jobs(const struct watch *w, const Orlop__StoredSourc
 static void describe_serving_commit(const struct state *s, const Orlop__StoredSource *m,
                                     char detail[static ERR_TEXT_MAX]) {
     const char *app = m->settings->app;
-    if (m->runs[0]->has_stale_image)
-        snprintf(detail, ERR_TEXT_MAX,
-                 "it runs an image of another commit; once CI has pushed, run `orlop source sync "
-                 "--redeploy %s`, or add the source with --wait-for-images",
-                 app);
-    else if (m->runs[0]->variables_idx != variables_version(s, app))
+    if (m->runs[0]->variables_idx != variables_version(s, app))
         snprintf(detail, ERR_TEXT_MAX,
                  "the app's variables have changed; `orlop source sync --redeploy %s` deploys them",
                  app);
@@ -148,11 +149,10 @@ static void describe_serving_commit(const struct state *s, const Orlop__StoredSo
 static const char *state_of_release(struct sched *s, const struct watch *w,
                                     const Orlop__StoredSource *m,
                                     char detail[static ERR_TEXT_MAX]) {
-    static const char *const states[] = {[COMMIT_ROLLING_OUT] = "rolling-out",
-                                         [COMMIT_SERVES] = "current",
-                                         [COMMIT_DEGRADED] = "degraded",
-                                         [COMMIT_FAILED] = "rollout-failed",
-                                         [COMMIT_CHANGED] = "changed"};
+    static const char *const states[] = {
+        [COMMIT_ROLLING_OUT] = "rolling-out", [COMMIT_SERVES] = "current",
+        [COMMIT_OLD_IMAGE] = "old-image",     [COMMIT_DEGRADED] = "degraded",
+        [COMMIT_FAILED] = "rollout-failed",   [COMMIT_CHANGED] = "changed"};
     const enum commit_release release = commit_release_of(s, m->settings->app, m->runs[0], detail);
     if (release == COMMIT_SERVES && !*detail) describe_serving_commit(&s->state, m, detail);
     const bool knows_head = w && w->checked_ms;
@@ -176,7 +176,7 @@ struct poller_jobs poller_jobs_of(const struct sched *s, const Orlop__StoredSour
     const struct watch *w = current_watch(s, m);
     struct poller_jobs jobs = {0};
     jobs.state = state_of_jobs(w, m, &jobs.detail);
-    if (w && (w->phase == QUEUED || w->phase == DEPLOYING || w->deploy_failures))
+    if (is_deploying(w, QUEUED) || is_deploying(w, DEPLOYING) || (w && w->deploy_failures))
         jobs.deploying = w->head;
     return jobs;
 }
@@ -264,6 +264,7 @@ static void end_poll_cycle(struct watch *w, bool attempted) {
     Orlop__SourceInfo info;
     struct source_info_storage storage;
     w->phase = IDLE;
+    w->is_recheck = false;
     w->ended_ms = clock_mono_ms();
     schedule_due_jobs(w->sched, 0);
     if (!m || m->changed_idx != w->changed_idx) return; /* sync_watches fails W's clients */
@@ -310,6 +311,13 @@ static bool has_lost_build(struct sched *s, const Orlop__StoredSource *m) {
     return false;
 }
 
+/* Another deployment would undo a manual change. */
+static bool is_recheck_due(const struct watch *w, const Orlop__StoredSource *m) {
+    char detail[ERR_TEXT_MAX];
+    return m->n_runs && m->runs[0]->has_stale_image && clock_mono_ms() >= w->recheck_ms &&
+           commit_release_of(w->sched, w->app, m->runs[0], detail) != COMMIT_CHANGED;
+}
+
 static void queue_deployment_if_needed(struct watch *w) {
     const Orlop__StoredSource *m = sources_find(&w->sched->state, w->app);
     char text[ERR_TEXT_MAX];
@@ -325,8 +333,10 @@ static void queue_deployment_if_needed(struct watch *w) {
         end_poll_cycle(w, false);
         return;
     }
-    if (m && (!str_eq(w->head, m->handled) || w->wish.redeploy || *w->wish.approved ||
-              has_lost_build(w->sched, m))) {
+    const bool is_needed = m && (!str_eq(w->head, m->handled) || w->wish.redeploy ||
+                                 *w->wish.approved || has_lost_build(w->sched, m));
+    w->is_recheck = m && !is_needed && is_recheck_due(w, m);
+    if (is_needed || w->is_recheck) {
         w->phase = QUEUED;
         w->retry_ms = 0;
         schedule_due_jobs(w->sched, 0);
@@ -436,12 +446,19 @@ static void on_deployed(void *ctx, Orlop__SourceResult *result) {
         end_poll_cycle(w, false);
         return;
     }
+    if (w->is_recheck && m->n_runs && (*result->error || !result->run || !result->run->commit)) {
+        const int64_t age_ms = sched_now_ms(w->sched) - m->runs[0]->time_unix_ms;
+        w->recheck_ms = clock_mono_ms() + source_recheck_delay_ms(age_ms);
+        end_poll_cycle(w, false);
+        return;
+    }
     if (!w->failing_ms || result->outage) w->failing_ms = clock_mono_ms();
     if (may_retry(w, m, result)) {
         retry_deployment_later(w, m, result);
         return;
     }
     forget_deploy_failures(w);
+    w->recheck_ms = 0;
     /* The worker reports no commit ID if the download exceeded the size limit. */
     if (!*result->run->commit->id) result->run->commit->id = w->head;
     memmove(w->head, result->run->commit->id, strnlen(result->run->commit->id, ID_MAX - 1) + 1);
@@ -467,6 +484,7 @@ static void start_job(struct watch *w, enum phase phase) {
         .head = w->head,
         .approved = w->wish.approved,
         .promotion = phase == DEPLOYING && w->is_promoted ? m->promotion : NULL,
+        .is_recheck = phase == DEPLOYING && w->is_recheck,
         .done = phase == DEPLOYING ? on_deployed : on_polled,
         .ctx = w};
     w->phase = phase;
@@ -486,6 +504,7 @@ static const struct sync_client *first_active_client(const struct watch *w) {
 static void start_poll_cycle(struct watch *w) {
     const struct sync_client *first = first_active_client(w);
     if (first) w->retry_ms = 0; /* `source sync` ends the backoff */
+    if (first || w->triggered) w->recheck_ms = 0;
     if (!first && !list_empty(&w->clients))
         first = list_entry(w->clients.next, struct sync_client, link);
     w->wish = first ? first->wish : (struct sync_wish){0};

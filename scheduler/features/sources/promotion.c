@@ -47,6 +47,18 @@ static const Orlop__Commit *commit_that_defines(const struct app *a, const struc
     return NULL;
 }
 
+/* The newest run with the same definition decides, because scaling writes a revision without a run. */
+static bool has_old_image(const struct app *a, const struct spec *accepted) {
+    const Orlop__StoredSource *m = sources_find(a->state, a->name);
+    for (size_t i = 0; m && i < m->n_runs; i++) {
+        const struct spec *p = app_history_find(a, m->runs[i]->revision);
+        if (p && p->revision <= accepted->revision &&
+            !revisions_differ(p->app, accepted->app, NULL, 0))
+            return m->runs[i]->has_stale_image;
+    }
+    return false;
+}
+
 static bool add_image(Orlop__Promotion *to, struct arena *a, char *service, char *name,
                       char *digest) {
     Orlop__PromotedImage *m = arena_alloc(a, sizeof *m);
@@ -95,6 +107,11 @@ static int find_release_to_promote(const struct state *s, const Orlop__SourcePro
                        "no commit defines the accepted release of %s, because it was deployed or "
                        "partly changed by hand; let its source deploy it first",
                        from->name);
+    if (has_old_image(from, *ret))
+        return err_say(why, -ESTALE,
+                       "%s runs an image that is not of its commit %.7s; wait until CI has pushed "
+                       "that",
+                       from->name, (*ret_commit)->id);
     return 0;
 }
 

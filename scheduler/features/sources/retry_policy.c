@@ -11,6 +11,7 @@ enum {
     DEPLOY_DELAY_MIN_MS = 10 * 1000,
     DEPLOY_DELAY_MAX_MS = 5 * 60 * 1000,
     IMAGE_DELAY_MAX_MS = 60 * 1000,
+    RECHECK_DELAY_MAX_MS = 60 * 60 * 1000,
 };
 
 int64_t source_poll_delay_ms(int64_t interval_ms, unsigned failures) {
@@ -24,4 +25,8 @@ int64_t source_deploy_delay_ms(int64_t interval_ms, unsigned failures) {
 
 int64_t source_image_delay_ms(int64_t interval_ms, unsigned failures) {
     return MIN(source_deploy_delay_ms(interval_ms, failures), IMAGE_DELAY_MAX_MS);
+}
+
+int64_t source_recheck_delay_ms(int64_t age_ms) {
+    return MIN(MAX(age_ms, 0) / 10, RECHECK_DELAY_MAX_MS);
 }

@@ -11,5 +11,8 @@ int64_t source_poll_delay_ms(int64_t interval_ms, unsigned failures);
 int64_t source_deploy_delay_ms(int64_t interval_ms, unsigned failures);
 /* The same while the commit waits for an image from CI. */
 int64_t source_image_delay_ms(int64_t interval_ms, unsigned failures);
+/* The least time until the next check for the image of a commit that was deployed AGE_MS ago with an old one. It grows,
+ * because CI may never build that commit, and registries limit requests. */
+int64_t source_recheck_delay_ms(int64_t age_ms);
 
 #endif

@@ -63,7 +63,8 @@ static enum commit_status status_of_commit(const struct tracked_commit *c,
 
     /* A later outage or manual change must not replace the success that an earlier leader has reported. */
     if (c->inherited) return STATUS_NONE;
-    return release == COMMIT_CHANGED ? STATUS_CANCELED : STATUS_PENDING;
+    const bool is_replaced = release == COMMIT_OLD_IMAGE && run != facts->source->runs[0];
+    return release == COMMIT_CHANGED || is_replaced ? STATUS_CANCELED : STATUS_PENDING;
 }
 
 /* Steps: track the commits of new runs and deployments; decide their statuses; forget those that are finished. */

@@ -160,14 +160,23 @@ case_waits_for_the_image_from_ci() {
     push "CI never builds it"
     expect_output 3 "rejected: .*not of ${commit:0:7}" orlop source sync late
 
-    echo "-- a source that does not wait says what it runs"
-    expect_code 0 add late --replace
+    echo "-- a source that does not wait says what it runs, and pulls again"
+    expect_code 0 add late --replace --every 1s --status gitea --status-token "$test_dir/token"
+    push "CI skips this one"
+    local skipped=$commit
+    eventually "^old-image $commit" field late '.state + " " + .deployed.id'
     push "CI is late again"
-    expect_output 0 "warning: .*late:main is the image of commit" orlop source sync --wait late
-    expect_match "the state" "image of another commit" "$(state late)"
+    eventually "^old-image $commit" field late '.state + " " + .deployed.id'
+    expect_output 6 "runs an image of another commit" orlop source sync --wait late
+    expect_output 0 "warning: .*late:main is the image of commit" orlop source logs late
+    eventually '^orlop/late error$' gitea_status late "$skipped"
+    eventually '^orlop/late pending$' gitea_status late "$commit"
+    expect_code 0 add late-copy --promote-only
+    expect_output 1 "not of its commit ${commit:0:7}" orlop promote late late-copy
+    expect_code 0 orlop source rm late-copy
     ci_push late:main "$commit"
-    expect_code 0 orlop source sync --redeploy --wait late
-    expect_absent "the state" "another commit" state late
+    eventually "^current $commit 3" field late '"\(.state) \(.deployed.id) \(.last.revision)"'
+    eventually '^orlop/late success$' gitea_status late "$commit"
     finish late
 }
 

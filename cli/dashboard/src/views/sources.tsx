@@ -24,6 +24,7 @@ const TONES: Record<string, Status["tone"]> = {
   "rolling-out": "busy",
   degraded: "bad",
   changed: "warn",
+  "old-image": "warn",
   rejected: "bad",
   failed: "bad",
   "rollout-failed": "bad",
@@ -32,7 +33,7 @@ const TONES: Record<string, Status["tone"]> = {
 const statusOf = (word: string): Status => ({ tone: TONES[word] ?? "idle", word });
 
 // The states in which a sync has succeeded: the commit is written, and its rollout has not failed.
-const WRITTEN = ["current", "rolling-out", "degraded", "changed"];
+const WRITTEN = ["current", "rolling-out", "degraded", "changed", "old-image"];
 
 const sync = (app: string): Action => ({
   verb: "Sync",
