@@ -22,4 +22,4 @@ install(FILES ${PROJECT_SOURCE_DIR}/LICENSE ${PROJECT_SOURCE_DIR}/README.md
 # The pages for users, where the links of README.md look for them.
 install(DIRECTORY manual DESTINATION ${CMAKE_INSTALL_DOCDIR}/deploy)
 install(DIRECTORY examples DESTINATION ${CMAKE_INSTALL_DOCDIR})
-install(DIRECTORY monitoring DESTINATION ${CMAKE_INSTALL_DATADIR}/orlop)
+install(DIRECTORY monitoring sandboxes DESTINATION ${CMAKE_INSTALL_DATADIR}/orlop PATTERN __pycache__ EXCLUDE)
