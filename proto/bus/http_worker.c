@@ -102,7 +102,8 @@ static const char *mode_option(const struct http_worker *d) {
     static const char *const options[] = {[HTTP_WORKER_DOCKER] = "--for",
                                           [HTTP_WORKER_ORLOP] = "--api",
                                           [HTTP_WORKER_PROXIED] = "--proxied-api",
-                                          [HTTP_WORKER_WEBHOOKS] = "--webhooks"};
+                                          [HTTP_WORKER_WEBHOOKS] = "--webhooks",
+                                          [HTTP_WORKER_GUESTS] = "--guests"};
     return d->api == HTTP_WORKER_DOCKER && d->yields ? "--for-tenant" : options[d->api];
 }
 

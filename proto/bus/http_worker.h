@@ -17,6 +17,7 @@ enum http_worker_api {
     HTTP_WORKER_ORLOP,
     HTTP_WORKER_PROXIED,  /* Orlop's API, behind a proxy that terminates TLS */
     HTTP_WORKER_WEBHOOKS, /* only the webhooks of Git sources, behind such a proxy */
+    HTTP_WORKER_GUESTS,   /* only the ports of sandboxes, behind such a proxy */
 };
 
 struct desk_config {

@@ -2,6 +2,7 @@
 #include "http1.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
@@ -60,6 +61,14 @@ const char *http1_field(const struct http1_head *h, const char *name) {
 }
 
 /* --- the body --- */
+
+int http1_parse_status(const struct http1_head *h, uint32_t *ret) {
+    char digits[4];
+    if (!str_starts(h->line, "HTTP/1.") || strlen(h->line) < strlen("HTTP/1.1 200"))
+        return -EBADMSG;
+    snprintf(digits, sizeof digits, "%.3s", h->line + strlen("HTTP/1.1 "));
+    return str_to_u32(digits, 599, ret) < 0 || *ret < 100 ? -EBADMSG : 0;
+}
 
 int http1_body_init(struct http1_body *b, const struct http1_head *h, bool is_response) {
     const char *coding = http1_field(h, "Transfer-Encoding"),

@@ -24,6 +24,9 @@ struct http1_head {
 must_use ssize_t http1_parse_head(char *data, size_t len, struct http1_head *ret);
 const char *http1_field(const struct http1_head *h, const char *name); /* the first; NULL: none */
 
+/* Reads the status code of a response. -EBADMSG. */
+must_use int http1_parse_status(const struct http1_head *h, uint32_t *ret);
+
 struct http1_body {
     enum {
         HTTP1_DONE,

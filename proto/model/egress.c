@@ -77,7 +77,10 @@ bool egress_next_rule(const char **at, struct egress_rule *ret) {
         const char *rule = *at;
         size_t len = strcspn(rule, ",");
         *at += rule[len] ? len + 1 : len;
-        if (!read_rule(rule, len, ret)) return true;
+        const bool denies = *rule == '!';
+        if (read_rule(rule + denies, len - denies, ret)) continue;
+        ret->denies = denies;
+        return true;
     }
     return false;
 }
@@ -144,7 +147,7 @@ static bool covers_ports(const struct egress_rule *outer, const struct egress_ru
 static bool policy_covers_rule(const char *policy, const struct egress_rule *inner) {
     if (!*policy) return true;
     for (struct egress_rule r; egress_next_rule(&policy, &r);)
-        if (covers_ports(&r, inner) && covers_destination(&r, inner)) return true;
+        if (covers_ports(&r, inner) && covers_destination(&r, inner)) return !r.denies;
     return false;
 }
 
@@ -173,7 +176,7 @@ bool egress_lists_name(const char *policy, const char *name) {
 bool egress_allows_query(const char *policy, const char *name) {
     if (!*policy) return true;
     for (struct egress_rule r; egress_next_rule(&policy, &r);)
-        if (covers_internet(&r) || egress_rule_matches(&r, name)) return true;
+        if (covers_internet(&r) || egress_rule_matches(&r, name)) return !r.denies;
     return false;
 }
 

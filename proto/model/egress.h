@@ -5,6 +5,7 @@
  *   rule         destination [ ":" port [ "-" port ] [ "/tcp" | "/udp" ] ]
  *   destination  "public" | IPv4 [ "/" length ] | "[" IPv6 [ "/" length ] "]" | [ "*." ] DNS name
  *
+ * Orlop itself also writes rules that begin with "!", which deny. The first matching rule decides.
  * A name stands for the public addresses that it resolves to. A rule that cannot be parsed allows nothing. */
 #ifndef ORLOP_PROTO_MODEL_EGRESS_H
 #define ORLOP_PROTO_MODEL_EGRESS_H
@@ -27,7 +28,7 @@ struct egress_rule {
     struct cidr cidr;
     char name[EGRESS_NAME_MAX];     /* lower case; may start with "*." */
     uint32_t first_port, last_port; /* 0: every protocol and port */
-    bool tcp, udp;
+    bool tcp, udp, denies;
 };
 
 /* These return -EINVAL with a message that names the problem. */

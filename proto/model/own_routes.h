@@ -10,12 +10,13 @@
 enum own_route {
     OWN_ROUTE_API, /* the API, the dashboard and webhooks */
     OWN_ROUTE_WEBHOOKS,
+    OWN_ROUTE_SANDBOXES, /* the ports of guests, but no API */
     OWN_ROUTES,
 };
 
 /* On 127.0.0.1. The ports are privileged, so that no user can bind them and capture tokens while Orlop is down. */
 static inline uint16_t own_route_port(enum own_route kind) {
-    return kind == OWN_ROUTE_API ? 739 : 740;
+    return (uint16_t) (739 + kind);
 }
 
 #endif

@@ -101,9 +101,10 @@ enum {
     RULES_CHECKOUT_MOUNTS = 10,       /* Mount.of_checkout and TaskStatus.displaced_files */
     RULES_SOURCE_REPORTS = 10,        /* SourceRun.errors, and the fields after it */
     RULES_SANDBOX_FIRST_TIMEOUT = 10, /* Sandbox.first_timeout_ms */
-    RULES_VARIABLES = 10,             /* VariableChangeRequest */
-    RULES_SOPS_SETTINGS = 10,         /* SourceSettings.sops_values and SourceKeyChangeRequest */
-    RULES_ZERO_OOM_SCORE = 10, /* Service.oom_score_adj_is_zero, not part of a service's hash */
+    RULES_SANDBOX_RECIPES = 10, /* the other fields of sandbox.proto that are from this version */
+    RULES_VARIABLES = 10,       /* VariableChangeRequest */
+    RULES_SOPS_SETTINGS = 10,   /* SourceSettings.sops_values and SourceKeyChangeRequest */
+    RULES_ZERO_OOM_SCORE = 10,  /* Service.oom_score_adj_is_zero, not part of a service's hash */
 
     RULES_NEWEST = 10,
 };
