@@ -51,6 +51,8 @@ static const Orlop__GuestDisk *find_disk_by_use(const Orlop__GuestStart *s,
 
 /* --- the root --- */
 
+#define OVERLAY_DIRECTORIES "lowerdir=/image,upperdir=/writes/upper,workdir=/writes/work"
+
 static int mount_tmpfs_writable_layer(uint64_t bytes, struct err *err) {
     char options[40] = "size=100%";
     if (bytes) snprintf(options, sizeof options, "size=%ju", (uintmax_t) bytes);
@@ -86,8 +88,9 @@ int root_mount_overlay(const Orlop__GuestStart *s, struct err *err) {
     if (r == 0) r = create_overlay_upper_dir(err);
     if (r == 0) r = make_directory(root, err);
     if (r < 0) return r;
+    /* Without redirect_dir, a directory of the image cannot be renamed. */
     r = sys_mount("none", root, "overlay", 0,
-                  "lowerdir=/image,upperdir=/writes/upper,workdir=/writes/work");
+                  s->sandbox ? OVERLAY_DIRECTORIES ",redirect_dir=on" : OVERLAY_DIRECTORIES);
     if (r < 0) return err_set(err, r, "cannot mount the writable layer over the image");
     auto_fd int m = sys_open_tree(AT_FDCWD, root, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
     if (m < 0) return err_set(err, m, "the micro-VM's root file system");

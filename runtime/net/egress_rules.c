@@ -129,7 +129,7 @@ static void put_rule(struct buf *out, const char *table, const struct egress__po
                    egress__hash_domain_name(p->level, r->name));
         break;
     }
-    buf_puts(out, " return\n");
+    buf_puts(out, r->denies ? " goto egress_deny\n" : " return\n");
 }
 
 void egress__add_policy(struct buf *out, const struct net_config *cfg,

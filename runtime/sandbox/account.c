@@ -23,12 +23,26 @@ static bool find_user(struct account *a, const char *name) {
            (str_eq(name, "root") && user_lookup(root, "0", &a->id, &ignored) == 0);
 }
 
-int account_load(const char *user, struct account *a, struct err *err) {
+static json_t *read_json_file(const char *path) {
     auto_free char *text = NULL;
     size_t len;
-    int r = fd_read_file(AT_FDCWD, SANDBOX_SETTINGS, REQUEST_MESSAGE_MAX, &text, &len);
-    a->settings = r < 0 ? NULL : json_loadb(text, len, 0, NULL);
+    const int r = fd_read_file(AT_FDCWD, path, REQUEST_MESSAGE_MAX, &text, &len);
+    return r < 0 ? NULL : json_loadb(text, len, 0, NULL);
+}
+
+uint64_t account_sandbox_identity(void) {
+    json_auto_t *settings = read_json_file(SANDBOX_SETTINGS);
+    const char *id = json_text(json_object_get(settings, "env"), "E2B_SANDBOX_ID");
+    return str_hash(id, strlen(id));
+}
+
+int account_load(const char *user, struct account *a, struct err *err) {
+    a->defaults = NULL;
+    a->settings = read_json_file(SANDBOX_SETTINGS);
     if (!a->settings) return err_say(err, -EIO, "cannot read " SANDBOX_SETTINGS);
+    if (!(a->defaults = read_json_file(ACCOUNT_DEFAULTS))) a->defaults = json_object();
+
+    if (!*user) user = json_text(a->defaults, "user");
     if (!*user) user = json_text(a->settings, "user");
     if (*user ? find_user(a, user) : find_user(a, "user") || find_user(a, "root")) return 0;
     account_fini(a);
@@ -37,19 +51,32 @@ int account_load(const char *user, struct account *a, struct err *err) {
 
 void account_fini(struct account *a) {
     json_decref(steal_ptr(&a->settings));
+    json_decref(steal_ptr(&a->defaults));
 }
 
 /* --- paths --- */
 
-const char *account_default_cwd(const struct account *a) {
+static bool is_directory(const char *path) {
     struct stat st;
-    return stat(a->id.home, &st) == 0 && S_ISDIR(st.st_mode) ? a->id.home : "/";
+    return *path && stat(path, &st) == 0 && S_ISDIR(st.st_mode);
+}
+
+static const char *home_or_root(const struct account *a) {
+    return is_directory(a->id.home) ? a->id.home : "/";
+}
+
+const char *account_default_cwd(const struct account *a) {
+    const char *chosen = json_text(a->defaults, "workdir");
+    return is_directory(chosen) ? chosen : home_or_root(a);
 }
 
 int account_resolve_path(const struct account *a, const char *path, char ret[static PATH_MAX],
                          struct err *err) {
     const bool in_home = *path == '~' && (!path[1] || path[1] == '/');
-    const char *base = in_home ? a->id.home : *path == '/' ? "" : account_default_cwd(a);
+    const char *base = in_home        ? a->id.home
+                       : *path == '/' ? ""
+                       : *path        ? home_or_root(a)
+                                      : account_default_cwd(a);
     char whole[PATH_MAX], *rest = whole;
     size_t len = 0;
     if (snprintf(whole, sizeof whole, "/%s/%s", base, path + in_home) >= PATH_MAX)
@@ -107,6 +134,7 @@ int account_environment(const struct account *a, json_t *more, struct strv *ret,
     int r = 0;
     for (char **entry = environ; r == 0 && *entry; entry++) r = strv_add(ret, *entry);
     if (r == 0) r = set_variables(ret, own);
+    if (r == 0) r = set_variables(ret, json_object_get(a->defaults, "env"));
     if (r == 0) r = set_variables(ret, json_object_get(a->settings, "env"));
     if (r == 0) r = set_variables(ret, more);
     return r < 0 ? err_set(err, r, "cannot set the environment variables") : 0;

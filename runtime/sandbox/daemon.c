@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
 #include <sys/socket.h>
@@ -15,8 +14,9 @@
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/model/sandbox.h"
+#include "spawn.h"
 
-enum { THREAD_STACK_BYTES = 512 << 10, RETRY_MS = 100 };
+enum { RETRY_MS = 100 };
 
 /* --- requests --- */
 
@@ -32,6 +32,11 @@ static const struct {
 } endpoints[] = {
     {"GET", "/health", REQUEST_PLAIN, respond_healthy},
     {"GET", "/metrics", REQUEST_PLAIN, metrics_list},
+    {"GET", "/logs", REQUEST_PLAIN, events_list},
+    {"GET", SANDBOX_READY_PATH, REQUEST_PLAIN, ready_follow},
+    {"GET", SANDBOX_BUILD_PATH, REQUEST_PLAIN, build_follow},
+    {"POST", SANDBOX_BUILD_PATH, REQUEST_UNARY, build_begin},
+    {"PUT", SANDBOX_BUILD_FILE_PATH, REQUEST_PLAIN, build_receive_archive},
     {"GET", "/files", REQUEST_PLAIN, transfer_download},
     {"POST", "/files", REQUEST_PLAIN, transfer_upload},
     {"POST", "/process.Process/Start", REQUEST_STREAM, process_start},
@@ -75,19 +80,14 @@ static void *serve_connection(void *arg) {
 }
 
 _Noreturn static void serve(int listener) {
-    pthread_attr_t attr;
-    pthread_t thread;
     json_object_seed(0); /* not thread-safe */
-    ensure(pthread_attr_init(&attr) == 0 &&
-           pthread_attr_setdetachstate(&attr, PTHREAD_CREATE_DETACHED) == 0 &&
-           pthread_attr_setstacksize(&attr, THREAD_STACK_BYTES) == 0 &&
-           pthread_create(&thread, &attr, metrics_sample_forever, NULL) == 0);
+    ensure(spawn_thread(metrics_sample_forever, NULL) == 0);
     for (;;) {
         int fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
         struct request *q = fd < 0 ? NULL : request_new(fd);
         if (!q)
             (void) poll(NULL, 0, RETRY_MS);
-        else if (pthread_create(&thread, &attr, serve_connection, q) != 0)
+        else if (spawn_thread(serve_connection, q) < 0)
             request_free(q);
     }
 }
@@ -105,16 +105,28 @@ static int run_command(const char *user, char **argv) {
     return r == -ENOENT ? 127 : 126;
 }
 
-static void run_start_command(void) {
-    static char shell[] = "/bin/sh", login[] = "-lc";
+/* Returns its PID, or -1. */
+static pid_t run_start_command(void) {
+    static char login[] = "-lc";
     struct account a;
-    if (account_load("", &a, NULL) < 0) return;
+    (void) unlink(START_FAILURE_FILE);
+    (void) unlink(SANDBOX_START_LOG);
+    if (account_load("", &a, NULL) < 0) return -1;
     auto_free char *command = mem_strdup(json_text(a.settings, "start"));
     account_fini(&a);
-    if (str_empty(command) || fork() != 0) return;
+    const pid_t pid = str_empty(command) ? -1 : fork();
+    if (pid != 0) return pid;
+
     int log = open(SANDBOX_START_LOG, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
     if (log < 0 || dup2(log, 1) < 0 || dup2(log, 2) < 0 || setsid() < 0) _exit(1);
-    _exit(run_command("", (char *[]){shell, login, command, NULL}));
+    _exit(run_command("", (char *[]){spawn_find_shell(), login, command, NULL}));
+}
+
+static void record_end_of_start_command(int wait_status) {
+    char text[SPAWN_STATUS_MAX];
+    (void) spawn_describe_status(wait_status, text);
+    if (wait_status)
+        (void) !fd_replace_file(AT_FDCWD, START_FAILURE_FILE, text, strlen(text), 0644);
 }
 
 /* Reaps orphans, and replaces the server if a user kills it. */
@@ -130,10 +142,15 @@ static int run_init(void) {
     sigaddset(&signals, SIGTERM);
     (void) sigprocmask(SIG_BLOCK, &signals, NULL);
     (void) !fd_write_file(AT_FDCWD, "/proc/self/oom_score_adj", "-1000"); /* commands reset it */
-    run_start_command();
+    pid_t start = run_start_command();
     do {
-        for (pid_t pid; (pid = waitpid(-1, NULL, WNOHANG)) > 0;)
+        int status;
+        for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;) {
             if (pid == server) server = -1;
+            if (pid != start) continue;
+            record_end_of_start_command(status);
+            start = -1;
+        }
         if (server < 0 && (server = fork()) == 0) serve(listener);
     } while (sigtimedwait(&signals, NULL, server < 0 ? &(struct timespec){1, 0} : NULL) != SIGTERM);
     return 0;

@@ -34,16 +34,23 @@ static json_t *cached_user_or_group_name(struct entry_name *last, const char *fi
     return json_string_sanitized(last->text);
 }
 
+/* In the format of Go, which E2B uses. */
 static json_t *format_mode_string(mode_t mode) {
-    char text[] = "-rwxrwxrwx";
-    if (S_ISDIR(mode)) *text = 'd';
-    if (S_ISLNK(mode)) *text = 'L';
+    const char *type = S_ISDIR(mode)                    ? "d"
+                       : S_ISLNK(mode)                  ? "L"
+                       : S_ISBLK(mode) || S_ISCHR(mode) ? "D"
+                       : S_ISFIFO(mode)                 ? "p"
+                       : S_ISSOCK(mode)                 ? "S"
+                                                        : "";
+    char flags[8], permissions[] = "rwxrwxrwx";
+    snprintf(flags, sizeof flags, "%s%s%s%s%s", type, mode & S_ISUID ? "u" : "",
+             mode & S_ISGID ? "g" : "", S_ISCHR(mode) ? "c" : "", mode & S_ISVTX ? "t" : "");
     for (unsigned i = 0; i < 9; i++)
-        if (!(mode & 0400U >> i)) text[1 + i] = '-';
-    return json_string(text);
+        if (!(mode & 0400U >> i)) permissions[i] = '-';
+    return json_sprintf("%s%s", *flags ? flags : "-", permissions);
 }
 
-static json_t *format_rfc3339_json(struct timespec t) {
+json_t *entry_time_json(struct timespec t) {
     const time_t end_of_year_9999 = 253402300799;
     char date[sizeof "1970-01-01T00:00:00"];
     struct tm tm;
@@ -88,7 +95,7 @@ json_t *entry_stat_to_json(const char *path, struct entry_names *names) {
                      "permissions", format_mode_string(st.st_mode), "owner",
                      cached_user_or_group_name(&names->owner, "/etc/passwd", st.st_uid), "group",
                      cached_user_or_group_name(&names->group, "/etc/group", st.st_gid),
-                     "modifiedTime", format_rfc3339_json(st.st_mtim), "symlinkTarget",
+                     "modifiedTime", entry_time_json(st.st_mtim), "symlinkTarget",
                      S_ISLNK(st.st_mode) ? link_target_of(path) : NULL, "metadata",
                      entry_xattr_metadata_json(path));
 }

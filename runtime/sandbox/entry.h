@@ -5,6 +5,7 @@
 
 #include <jansson.h>
 #include <stdint.h>
+#include <time.h>
 
 #define ENTRY_METADATA_PREFIX                                                                      \
     "user.e2b." /* of the extended attributes that hold a file's metadata */
@@ -20,5 +21,6 @@ struct entry_names {
 /* PATH is absolute. Returns NULL with errno if it does not exist. */
 json_t *entry_stat_to_json(const char *path, struct entry_names *names);
 json_t *entry_xattr_metadata_json(const char *path); /* an object */
+json_t *entry_time_json(struct timespec t);          /* as in RFC 3339; NULL: out of its range */
 
 #endif

@@ -107,11 +107,11 @@ int files_move(struct request *q, struct err *err) {
     if (r == 0) r = account_make_parents(&a, to, err);
     if (r < 0) return r;
     if (rename(from, to) == 0) return respond_with_entry(q, to, err);
-    return errno == EXDEV ? err_say(err, -EINVAL,
-                                    "cannot rename %.100s: it is a directory of the image, or on "
-                                    "another file system; run `mv` instead",
-                                    from)
-                          : err_set(err, -errno, "cannot rename %s", from);
+    return errno == EXDEV
+               ? err_say(err, -EINVAL,
+                         "cannot rename %.100s: it is on another file system; run `mv` instead",
+                         from)
+               : err_set(err, -errno, "cannot rename %s", from);
 }
 
 int files_remove(struct request *q, struct err *err) {

@@ -16,6 +16,7 @@
 enum { SAMPLE_MS = 5000, FIRST_SAMPLE_MS = 1000, SAMPLES_MAX = 720, PROC_FILE_MAX = 1 << 20 };
 
 struct sample {
+    uint64_t sandbox; /* a fork has the memory of another */
     time_t unix_s;
     double cpu_percent;
     json_int_t memory_total, memory_used, memory_cache, disk_total, disk_used;
@@ -56,7 +57,8 @@ static void take_sample(struct cpu_ticks before, struct cpu_ticks now) {
         return;
     const double idle =
         ((double) now.idle - (double) before.idle) / (double) (now.all - before.all);
-    struct sample s = {.unix_s = time(NULL),
+    struct sample s = {.sandbox = account_sandbox_identity(),
+                       .unix_s = time(NULL),
                        .cpu_percent = 100 * (1 - idle),
                        .memory_total = meminfo_bytes(memory, "MemTotal:"),
                        .memory_cache = meminfo_bytes(memory, "\nCached:"),
@@ -97,11 +99,12 @@ int metrics_list(struct request *q, struct err *err) {
     if ((*from && str_to_u64(from, INT64_MAX, &start) < 0) ||
         (*to && str_to_u64(to, INT64_MAX, &end) < 0))
         return err_say(err, -EINVAL, "start and end must be seconds since 1970");
+    const uint64_t sandbox = account_sandbox_identity();
     json_t *all = json_array();
     pthread_mutex_lock(&lock);
     for (size_t i = n_samples > SAMPLES_MAX ? n_samples - SAMPLES_MAX : 0; i < n_samples; i++) {
         const struct sample *s = &samples[i % SAMPLES_MAX];
-        if (s->unix_s >= (time_t) start && s->unix_s <= (time_t) end)
+        if (s->sandbox == sandbox && s->unix_s >= (time_t) start && s->unix_s <= (time_t) end)
             (void) json_array_append_new(all, describe_sample(s));
     }
     pthread_mutex_unlock(&lock);

@@ -1,17 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Commands and terminals. A command outlives its clients, and ends at the deadline of its Start request. Its output goes
- * to every attached client at the pace of the slowest, and is discarded while there is none. */
+ * to every attached client at the pace of the slowest, or to its backlog while there is none. */
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
+#include <sys/eventfd.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "backlog.h"
 #include "handlers.h"
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
@@ -30,6 +32,8 @@ struct process {
     bool timed_out;
     int clients[CLIENTS_MAX];
     size_t n_clients;
+    int wakeup;         /* an eventfd; a client has connected */
+    struct buf backlog; /* only for the command's thread */
 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
@@ -47,7 +51,9 @@ static int enforce_deadline(struct process *p) {
     return 0;
 }
 
+/* The first write to a client that has left would succeed. */
 static bool send_to_client(struct process *p, int fd, const struct buf *frames) {
+    if (poll(&(struct pollfd){fd, POLLRDHUP, 0}, 1, 0) > 0) return false;
     for (size_t at = 0; at < frames->len;) {
         const ssize_t n = send(fd, frames->data + at, frames->len - at, MSG_DONTWAIT);
         if (n < 0 && errno != EAGAIN) return false;
@@ -57,13 +63,14 @@ static bool send_to_client(struct process *p, int fd, const struct buf *frames) 
     return !buf_error(frames);
 }
 
-/* Drops the clients that have left, and empties FRAMES. */
-static void broadcast(struct process *p, struct buf *frames) {
+/* Drops the clients that have left. Returns whether any has got the backlog and FRAMES. */
+static bool send_to_all(struct process *p, const struct buf *frames) {
     pthread_mutex_lock(&lock);
     for (size_t i = 0; i < p->n_clients;) {
         int fd = p->clients[i];
         pthread_mutex_unlock(&lock);
-        const bool sent = send_to_client(p, fd, frames);
+        const bool sent = (!p->backlog.len || send_to_client(p, fd, &p->backlog)) &&
+                          send_to_client(p, fd, frames);
         pthread_mutex_lock(&lock);
         if (sent) {
             i++;
@@ -72,7 +79,22 @@ static void broadcast(struct process *p, struct buf *frames) {
         fd_close(&fd);
         p->clients[i] = p->clients[--p->n_clients];
     }
+    const bool any = p->n_clients != 0;
     pthread_mutex_unlock(&lock);
+    if (any) buf_fini(&p->backlog);
+    if (any) backlog_init(&p->backlog);
+    return any;
+}
+
+/* Empties FRAMES. */
+static void broadcast(struct process *p, struct buf *frames) {
+    if (!send_to_all(p, frames)) backlog_add(&p->backlog, frames);
+    buf_reset(frames);
+}
+
+static void send_keepalive(struct process *p, struct buf *frames) {
+    frame_add_json(frames, json_pack("{s:{s:{}}}", "event", "keepalive"));
+    (void) send_to_all(p, frames);
     buf_reset(frames);
 }
 
@@ -102,9 +124,10 @@ static void relay_until_end(struct process *p, struct buf *frames) {
     for (bool has_exited = false; !has_exited || awaits_output(p);) {
         struct pollfd fds[] = {{p->s.output[0], POLLIN, 0},
                                {p->s.output[1], POLLIN, 0},
-                               {has_exited ? -1 : p->s.pidfd, POLLIN, 0}};
-        if (poll(fds, array_len(fds), enforce_deadline(p)) == 0)
-            frame_add_json(frames, json_pack("{s:{s:{}}}", "event", "keepalive"));
+                               {has_exited ? -1 : p->s.pidfd, POLLIN, 0},
+                               {p->wakeup, POLLIN, 0}};
+        if (poll(fds, array_len(fds), enforce_deadline(p)) == 0) send_keepalive(p, frames);
+        if (fds[3].revents) (void) eventfd_read(p->wakeup, &(eventfd_t){0});
         has_exited |= fds[2].revents != 0;
         for (int i = 0; i < 2; i++)
             if (fds[i].revents) (void) read_output_into_frame(p, i, frames);
@@ -122,17 +145,19 @@ static void relay_remaining_output(struct process *p, int stream, struct buf *fr
     }
 }
 
-static void add_exit_frames(const struct process *p, struct buf *frames) {
-    char status[48];
-    int wait_status = 0;
-    (void) waitpid(p->s.pid, &wait_status, 0);
+/* The command is not reaped yet. */
+static void add_exit_frames(const struct process *p, struct buf *frames,
+                            char status[static SPAWN_STATUS_MAX]) {
+    siginfo_t info = {0};
+    (void) waitid(P_PID, (id_t) p->s.pid, &info, WEXITED | WNOWAIT);
+    const bool exited = info.si_code == CLD_EXITED;
+    const int wait_status = exited ? W_EXITCODE(info.si_status, 0) : info.si_status;
+    (void) spawn_describe_status(wait_status, status);
     if (p->timed_out) {
         frame_add_end(frames, -ETIME, "the command has timed out");
         return;
     }
-    const bool exited = WIFEXITED(wait_status);
-    snprintf(status, sizeof status, exited ? "exit status %d" : "killed by signal %d",
-             exited ? WEXITSTATUS(wait_status) : WTERMSIG(wait_status));
+
     frame_add_json(frames, json_pack("{s:{s:{s:i, s:b, s:s, s:s*}}}", "event", "end", "exitCode",
                                      exited ? WEXITSTATUS(wait_status) : -1, "exited", exited,
                                      "status", status, "error", wait_status ? status : NULL));
@@ -152,40 +177,78 @@ static void discard_output(struct spawned *s) {
 
 /* --- starting and attaching --- */
 
-/* Called under the lock. The socket is empty, so the writes do not block. */
-static int attach_client(struct process *p, struct request *q, struct err *err) {
+/* The socket is empty, so the writes do not block. */
+static int begin_output_stream(struct request *q, pid_t pid) {
     struct buf frame;
+    buf_init(&frame, HTTP1_HEAD_MAX);
+    frame_add_json(&frame, json_pack("{s:{s:{s:i}}}", "event", "start", "pid", (int) pid));
+    int r = response_begin_stream(q);
+    if (r == 0) r = fd_write_all(q->fd, frame.data, frame.len);
+    buf_fini(&frame);
+    return r;
+}
+
+/* Called under the lock. */
+static int attach_client(struct process *p, struct request *q, struct err *err) {
     if (p->n_clients == CLIENTS_MAX)
         return err_say(err, -EMFILE, "a command can have at most %d clients", CLIENTS_MAX);
-    buf_init(&frame, HTTP1_HEAD_MAX);
-    frame_add_json(&frame, json_pack("{s:{s:{s:i}}}", "event", "start", "pid", (int) p->s.pid));
-    if (response_begin_stream(q) == 0 && fd_write_all(q->fd, frame.data, frame.len) == 0)
-        p->clients[p->n_clients++] = steal_fd(&q->fd);
-    buf_fini(&frame);
+    if (begin_output_stream(q, p->s.pid) == 0) p->clients[p->n_clients++] = steal_fd(&q->fd);
     return 0;
 }
 
+/* A client that connects finds either the process or its end. Even a client's connection that seems to work may have lost
+ * the exit code, so that is always kept. */
+static void end_process(struct process *p, struct buf *frames,
+                        char status[static SPAWN_STATUS_MAX]) {
+    struct buf kept;
+    for (int i = 0; i < 2; i++) relay_remaining_output(p, i, frames);
+    broadcast(p, frames);
+    add_exit_frames(p, frames, status);
+    backlog_init(&kept);
+    backlog_add(&kept, &p->backlog);
+    backlog_add(&kept, frames);
+
+    pthread_mutex_lock(&lock);
+    list_del(&p->link);
+    backlog_keep_ended(p->s.pid, json_text(p->start, "tag"), &kept);
+    pthread_mutex_unlock(&lock);
+    (void) waitpid(p->s.pid, NULL, 0);
+
+    p->deadline_ms = INT64_MAX; /* the PID may be reused, so it must not be killed */
+    (void) send_to_all(p, frames);
+    for (size_t i = 0; i < p->n_clients; i++) fd_close(&p->clients[i]);
+}
+
+static void record_start(const struct process *p) {
+    const json_t *process = json_object_get(p->start, "process"),
+                 *args = json_object_get(process, "args");
+    const char *last = json_string_value(json_array_get(args, json_array_size(args) - 1));
+    char text[256];
+    snprintf(text, sizeof text, "%s", last ? last : json_text(process, "cmd"));
+    events_add("process started", p->s.pid, text);
+}
+
 int process_start(struct request *q, struct err *err) {
-    struct process p = {.start = q->message, .deadline_ms = request_deadline_ms(q)};
+    auto_fd int wakeup = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    struct process p = {
+        .start = q->message, .deadline_ms = request_deadline_ms(q), .wakeup = wakeup};
+    char status[SPAWN_STATUS_MAX];
     struct buf frames;
     int r = spawn_command(q, &p.s, err);
     if (r < 0) return r;
+    backlog_init(&p.backlog);
     pthread_mutex_lock(&lock);
     list_add_tail(&processes, &p.link);
     (void) attach_client(&p, q, err);
     pthread_mutex_unlock(&lock);
+    record_start(&p);
 
     buf_init(&frames, 8 * OUTPUT_BYTES);
     relay_until_end(&p, &frames);
-    pthread_mutex_lock(&lock);
-    list_del(&p.link);
-    pthread_mutex_unlock(&lock);
-    for (int i = 0; i < 2; i++) relay_remaining_output(&p, i, &frames);
-    add_exit_frames(&p, &frames);
-    p.deadline_ms = INT64_MAX; /* the PID may be reused, so it must not be killed */
-    broadcast(&p, &frames);
+    end_process(&p, &frames, status);
+    events_add("process ended", p.s.pid, status);
     buf_fini(&frames);
-    for (size_t i = 0; i < p.n_clients; i++) fd_close(&p.clients[i]);
+    buf_fini(&p.backlog);
     fd_close(&p.s.input);
     discard_output(&p.s);
     spawned_close(&p.s);
@@ -208,10 +271,26 @@ static struct process *find_process_and_lock(const struct request *q, struct err
     return NULL;
 }
 
+static int replay_ended_process(struct request *q) {
+    const json_t *selector = json_object_get(q->message, "process");
+    const json_int_t wanted = json_integer_value(json_object_get(selector, "pid"));
+    struct buf frames;
+    backlog_init(&frames);
+    pthread_mutex_lock(&lock);
+    const pid_t pid = backlog_find_ended((pid_t) wanted, json_text(selector, "tag"), &frames);
+    pthread_mutex_unlock(&lock);
+
+    int r = pid ? begin_output_stream(q, pid) : -ENOENT;
+    if (r == 0) r = fd_write_all(q->fd, frames.data, frames.len);
+    buf_fini(&frames);
+    return r;
+}
+
 int process_connect(struct request *q, struct err *err) {
     struct process *p = find_process_and_lock(q, err);
-    if (!p) return -ENOENT;
-    int r = attach_client(p, q, err);
+    if (!p) return replay_ended_process(q);
+    const int r = attach_client(p, q, err);
+    (void) eventfd_write(p->wakeup, 1);
     pthread_mutex_unlock(&lock);
     return r;
 }

@@ -1,18 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "spawn.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <signal.h>
+#include <stdio.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "account.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/platform/sys.h"
+
+enum { THREAD_STACK_BYTES = 512 << 10 };
 
 struct command {
     struct account account;
@@ -59,21 +63,26 @@ static int open_terminal(const json_t *message, struct command *c, struct spawne
     return spawn_resize_terminal(s->input, message);
 }
 
-static int open_pipes(const json_t *message, struct command *c, struct spawned *s) {
-    for (int i = 0; i < 3; i++) {
+/* Some programs wait for input whenever stdin is a pipe. */
+static int open_pipes(bool has_input, struct command *c, struct spawned *s) {
+    if (!has_input && (c->stdio[0] = open("/dev/null", O_RDONLY | O_CLOEXEC)) < 0) return -errno;
+    for (int i = !has_input; i < 3; i++) {
         int ends[2];
         if (pipe2(ends, O_CLOEXEC) < 0) return -errno;
         c->stdio[i] = ends[i != 0];
         *(i ? &s->output[i - 1] : &s->input) = ends[i == 0];
     }
-    if (json_is_false(json_object_get(message, "stdin"))) fd_close(&s->input);
     return 0;
 }
 
 /* The streams belong to the user, who can then reopen /dev/stdout. */
-static int exec_command(const struct command *c, bool terminal) {
-    for (int i = 0; i < 3; i++)
-        if (dup2(c->stdio[i], i) < 0 || fchown(i, c->account.id.uid, (gid_t) -1) < 0) return -errno;
+static int exec_command(const struct command *c, const struct spawned *s) {
+    const bool terminal = s->terminal;
+    for (int i = 0; i < 3; i++) {
+        const bool is_null = i == 0 && s->input < 0;
+        if (dup2(c->stdio[i], i) < 0 || (!is_null && fchown(i, c->account.id.uid, (gid_t) -1) < 0))
+            return -errno;
+    }
     if (setsid() < 0 || (terminal && ioctl(0, TIOCSCTTY, 0) < 0)) return -errno;
     return account_exec(&c->account, c->directory, c->argv.v, c->env.v);
 }
@@ -84,7 +93,7 @@ static int fork_command(const struct command *c, struct spawned *s) {
     auto_fd int result = ends[0], report = ends[1];
     if ((s->pid = fork()) < 0) return -errno;
     if (s->pid == 0) {
-        error = exec_command(c, s->terminal);
+        error = exec_command(c, s);
         _exit(write(report, &error, sizeof error) < 0);
     }
     fd_close(&report);
@@ -101,8 +110,9 @@ int spawn_command(const struct request *q, struct spawned *ret, struct err *err)
     *ret = (struct spawned){.pidfd = -1, .input = -1, .output = {-1, -1}};
     int r = parse_start_request(q, &c, err);
     if (r == 0) {
-        r = json_is_object(json_object_get(q->message, "pty")) ? open_terminal(q->message, &c, ret)
-                                                               : open_pipes(q->message, &c, ret);
+        r = json_is_object(json_object_get(q->message, "pty"))
+                ? open_terminal(q->message, &c, ret)
+                : open_pipes(!json_is_false(json_object_get(q->message, "stdin")), &c, ret);
         if (r == 0) r = fork_command(&c, ret);
         if (r < 0) err_set(err, r, "cannot start %.100s", c.argv.v[0]);
         if (r == -ENOENT) r = -EINVAL; /* to clients, "not found" means the sandbox */
@@ -113,6 +123,48 @@ int spawn_command(const struct request *q, struct spawned *ret, struct err *err)
     strv_fini(&c.env);
     account_fini(&c.account);
     return r;
+}
+
+int spawn_with_joined_output(const struct account *a, char **argv, struct spawned *ret,
+                             struct err *err) {
+    struct command c = {.account = *a, .argv.v = argv, .stdio = {-1, -1, -1}};
+    *ret = (struct spawned){.pidfd = -1, .input = -1, .output = {-1, -1}};
+    snprintf(c.directory, sizeof c.directory, "%s", account_default_cwd(a));
+    int r = account_environment(a, NULL, &c.env, err);
+    if (r == 0) r = open_pipes(false, &c, ret);
+    if (r == 0 && dup3(c.stdio[1], c.stdio[2], O_CLOEXEC) < 0) r = -errno;
+    if (r == 0) r = fork_command(&c, ret);
+
+    if (r < 0) spawned_close(ret);
+    for (int i = 0; i < 3; i++) fd_close(&c.stdio[i]);
+    strv_fini(&c.env);
+    return r < 0 ? err_set(err, r, "cannot start %.100s", argv[0]) : 0;
+}
+
+const char *spawn_describe_status(int wait_status, char buf[static SPAWN_STATUS_MAX]) {
+    if (WIFEXITED(wait_status)) {
+        snprintf(buf, SPAWN_STATUS_MAX, "exit status %d", WEXITSTATUS(wait_status));
+        return buf;
+    }
+    const char *name = strsignal(WTERMSIG(wait_status));
+    snprintf(buf, SPAWN_STATUS_MAX, "signal: %c%s", tolower((unsigned char) *name), name + 1);
+    return buf;
+}
+
+char *spawn_find_shell(void) {
+    static char bash[] = "/bin/bash", sh[] = "/bin/sh";
+    return access(bash, X_OK) == 0 ? bash : sh;
+}
+
+int spawn_thread(void *(*run)(void *), void *arg) {
+    pthread_attr_t attr;
+    pthread_t thread;
+    ensure(pthread_attr_init(&attr) == 0 &&
+           pthread_attr_setdetachstate(&attr, PTHREAD_CREATE_DETACHED) == 0 &&
+           pthread_attr_setstacksize(&attr, THREAD_STACK_BYTES) == 0);
+    const int r = pthread_create(&thread, &attr, run, arg);
+    (void) pthread_attr_destroy(&attr);
+    return -r;
 }
 
 void spawned_close(struct spawned *s) {

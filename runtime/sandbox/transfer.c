@@ -144,10 +144,11 @@ static int close_upload(void *ctx) {
     fd_close(&u->staged);
     fd_close(&u->fd);
     if (r < 0) return err_set(u->err, r, "cannot write %s", u->path);
+    json_auto_t *metadata = entry_xattr_metadata_json(u->path);
     json_t *info =
-        json_pack("{s:o, s:s, s:o, s:o}", "name", json_string_sanitized(strrchr(u->path, '/') + 1),
+        json_pack("{s:o, s:s, s:o, s:O*}", "name", json_string_sanitized(strrchr(u->path, '/') + 1),
                   "type", "file", "path", json_string_sanitized(u->path), "metadata",
-                  entry_xattr_metadata_json(u->path));
+                  json_object_size(metadata) ? metadata : NULL);
     return json_array_append_new(u->written, info) < 0 ? -ENOMEM : 0;
 }
 

@@ -65,7 +65,7 @@ static void add_event(struct watcher *w, json_t *events, const char *path, uint3
 /* Entries created before the watch began get a synthetic create event in EVENTS, unless that is NULL. */
 static int watch_directory(struct watcher *w, const char *path, json_t *events) {
     char key[ID_MAX];
-    uint32_t mask = IN_ONLYDIR;
+    uint32_t mask = IN_ONLYDIR | IN_DELETE_SELF | IN_MOVE_SELF;
     for (size_t i = 0; i < array_len(event_types); i++) mask |= event_types[i].mask;
     const int wd = inotify_add_watch(w->fd, path, mask);
     if (wd < 0) return -errno;
@@ -87,6 +87,27 @@ static int watch_directory(struct watcher *w, const char *path, json_t *events) 
     return 0;
 }
 
+/* A directory that has left the tree would otherwise report events under its old path. One that was only renamed is watched
+ * again by its next event. */
+static void unwatch_directory(struct watcher *w, const char *path) {
+    const size_t len = strlen(path);
+    const char *key;
+    void *value;
+    for (size_t i = 0; map_next(&w->directories, &i, &key, &value);) {
+        const char *watched = value;
+        uint32_t wd;
+        if (!str_starts(watched, path) || (watched[len] && watched[len] != '/')) continue;
+        if (str_to_u32(key, INT32_MAX, &wd) == 0) (void) inotify_rm_watch(w->fd, (int) wd);
+        mem_free(map_del(&w->directories, key));
+    }
+}
+
+static void add_event_of_root(json_t *events, uint32_t mask) {
+    (void) json_array_append_new(
+        events, json_pack("{s:s, s:s}", "name", ".", "type",
+                          mask & IN_DELETE_SELF ? "EVENT_TYPE_REMOVE" : "EVENT_TYPE_RENAME"));
+}
+
 static int handle_event(struct watcher *w, const struct inotify_event *e, json_t *events,
                         struct err *err) {
     char key[ID_MAX];
@@ -98,9 +119,12 @@ static int handle_event(struct watcher *w, const struct inotify_event *e, json_t
         mem_free(directory);
         return 0;
     }
+    if (directory && strlen(directory) <= w->root_len && e->mask & (IN_DELETE_SELF | IN_MOVE_SELF))
+        add_event_of_root(events, e->mask);
     auto_free char *path = directory && e->len ? join_path(directory, e->name) : NULL;
     if (!path) return 0;
     add_event(w, events, path, e->mask);
+    if (w->recursive && e->mask & IN_ISDIR && e->mask & IN_MOVED_FROM) unwatch_directory(w, path);
     if (!w->recursive || !(e->mask & IN_ISDIR) || !(e->mask & (IN_CREATE | IN_MOVED_TO))) return 0;
     int r = watch_directory(w, path, e->mask & IN_CREATE ? events : NULL);
     return r < 0 && r != -ENOENT && r != -ENOTDIR ? err_set(err, r, "cannot watch %s", path) : 0;
