@@ -45,7 +45,7 @@ add_library(orlop_agent STATIC
   network/conntrack.c network/faults.c network/firewall.c network/reserved_ports.c network/net_thread.c network/port_owner.c network/ports.c network/relink.c network/listen_check.c network/view.c network/desired.c
   session/inventory.c session/links.c session/send.c session/session.c session/assignments.c session/host_scan.c
   prepare/cdi_apply.c prepare/cgroup_name.c prepare/checkout.c ${PROJECT_SOURCE_DIR}/runtime/fs/commit_files.c prepare/cleanup.c prepare/confine.c prepare/criu.c prepare/devices.c prepare/dirs.c prepare/etc.c prepare/mounts.c prepare/prepare_task.c prepare/prepared.c
-  prepare/microvm.c prepare/microvm_disks.c prepare/microvm_jail.c prepare/microvm_node.c prepare/microvm_task.c
+  prepare/microvm.c prepare/microvm_disks.c prepare/microvm_jail.c prepare/microvm_node.c prepare/shared_memory.c prepare/microvm_task.c
   task/live_update.c task/memory_watch.c task/oom_rank.c usage/process.c usage/usage.c usage/fs_diff.c
   prepare/quota.c prepare/orphans.c prepare/resources.c prepare/tmpfs_quota.c prepare/spec.c prepare/vm_socket.c prepare/volume_identity.c prepare/volume_lock.c prepare/volumes.c)
 set_property(SOURCE session/inventory.c APPEND PROPERTY COMPILE_DEFINITIONS ORLOP_VERSION="${PROJECT_VERSION}")

@@ -30,7 +30,7 @@ struct port_forward {
     uint64_t *sent_bytes;      /* the tenant's traffic counter, or NULL */
     struct bus_stream *stream; /* NULL once closed or handed to the tunnel */
     struct tunnel *tunnel;
-    char name[SPEC_NAME_MAX], task[TASK_ID_MAX];
+    char name[SPEC_NAME_MAX], task[TASK_ID_MAX], request_host[SANDBOX_HOST_MAX + 1];
     int32_t pid;
     uint64_t start_ticks;
     bool opening; /* a pool thread is opening NETNS */
@@ -123,6 +123,7 @@ static int send_container_name(struct port_forward *f) {
     Orlop__PortForwardData m = ORLOP__PORT_FORWARD_DATA__INIT;
     m.container = f->name;
     m.tenant = f->share.owner.name;
+    m.request_host = f->request_host;
     return bus_send_pb(f->stream, &m.base);
 }
 
@@ -203,7 +204,9 @@ static bool is_sandbox_pausing(const struct task *t) {
 static int validate_forward_request(const struct task *t, const Orlop__PortForwardRequest *q,
                                     const struct list *places, struct err *why) {
     char name[SPEC_NAME_MAX];
-    if (!t || !t->st) return err_say(why, -ENOENT, "task %s is not on this node", q->task);
+    if (!t || !t->st)
+        return err_say(why, q->of_sandbox ? -ESRCH : -ENOENT, "task %s is not on this node",
+                       q->task);
     const char *app = t->st->spec->app;
     spec_known_name(t->st->spec, name);
     if (!q->port || q->port > UINT16_MAX) return err_say(why, -EINVAL, "invalid port %u", q->port);
@@ -286,7 +289,8 @@ static int connect_in_guest(struct port_forward *f, const struct task *t, struct
 /* --- requests --- */
 
 static int begin_forward(struct billing *b, struct list *places, struct bus_stream *s,
-                         const struct task *t, uint16_t port, struct err *why) {
+                         const struct task *t, const Orlop__PortForwardRequest *q,
+                         struct err *why) {
     static const struct bus_stream_ops ops = {on_data_before_connect, on_end_before_connect, NULL,
                                               on_close_before_connect};
     const Orlop__TaskSpec *spec = t->st->spec;
@@ -298,11 +302,12 @@ static int begin_forward(struct billing *b, struct list *places, struct bus_stre
                                .netns = -1,
                                .fd = -1,
                                .exec = -1,
-                               .port = port,
+                               .port = (uint16_t) q->port,
                                .addresses = {INADDR_LOOPBACK, 0},
                                .n = 2};
     spec_known_name(spec, f->name);
     snprintf(f->task, sizeof f->task, "%s", t->id);
+    snprintf(f->request_host, sizeof f->request_host, "%s", q->request_host);
     if (t->st->owner.set) f->sent_bytes = billing_relayed_bytes_counter(b, t->st->owner.name);
     f->pid = t->run.pid;
     f->start_ticks = t->run.start_ticks;
@@ -344,7 +349,7 @@ void port_forward_handle_request(struct core *c, struct port_forwards *all, stru
     if (r == 0 && q->probe)
         respond_with_container_name(s, t);
     else if (r == 0)
-        r = begin_forward(all->billing, places, s, t, (uint16_t) q->port, &why);
+        r = begin_forward(all->billing, places, s, t, q, &why);
     if (r < 0) bus_fail(s, r, "%s", why.text);
     arena_fini(&a);
 }

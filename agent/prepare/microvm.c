@@ -13,6 +13,7 @@
 
 #include "agent/prepare/memory.h"
 #include "proto/base/fd.h"
+#include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/model/defaults.h"
 #include "proto/model/microvm.h"
@@ -26,6 +27,8 @@ enum {
     JAIL_PIDS = 256, /* QEMU's threads and exec processes */
     FILTER_BYTES = 64 << 10,
 };
+
+enum { TREE_DIGEST_MAX = 65 };
 
 static int out_of_memory_error(struct err *err) {
     return err_set(err, -ENOMEM, "micro-VM");
@@ -52,6 +55,7 @@ int microvm_init_config(struct microvm *vm, struct err *err) {
     vm->order.cpus = count_cpus(r);
     vm->order.disk_rate_bytes = vm->in->task->device_bytes;
     vm->order.fixed_disk_sizes = vm->in->task->disk_bytes != 0;
+    vm->order.may_share_memory = vm->in->task->sandbox && vm->in->task->sandbox->share_memory;
     vm->order.start = &vm->start;
     vm->start.sandbox = *vm->in->task->spec->sandbox != 0;
     vm->start.pids = r ? r->pids_limit : 0;
@@ -88,6 +92,7 @@ static int add_boot_template(struct microvm *vm, struct err *err) {
                            .taps = (uint32_t) vm->in->n_networks,
                            .emulated = vm->order.emulated};
     int fds[2];
+    if (vm->order.may_share_memory) return 0; /* it has other devices */
     enum vm_template_use use =
         microvm_node_choose_template(vm->in->microvm, vm->in->task->spec->kernel, &kind, fds);
     if (use == VM_TEMPLATE_NONE) return 0;
@@ -114,6 +119,26 @@ static bool has_saved_vm_files(int folder, const char *const names[static VM_SAV
     return true;
 }
 
+/* Replaces *FD by its shared image if possible. Otherwise the VM makes its own copy. */
+static bool share_saved_memory(const struct microvm *vm, int *fd) {
+    const Orlop__TaskSpec *task = vm->in->task;
+    auto_free char *tree = NULL;
+    if (!vm->order.may_share_memory || !task->sandbox->from_template ||
+        fd_read_file(vm->memory, VM_SAVED_TREE, TREE_DIGEST_MAX, &tree, NULL) < 0)
+        return false;
+
+    const int image = shared_memory_open(&vm->in->microvm->shared, tenant_of(task->app).name, tree,
+                                         *fd, vm->order.memory_bytes);
+    if (image < 0) {
+        log_warn("microvm.share", "task=%s err=\"%s\" next=\"copy the memory\"", task->task,
+                 image == -ENOSPC ? "shared memory has reached its limit" : err_text(image));
+        return false;
+    }
+    fd_close(fd);
+    *fd = image;
+    return true;
+}
+
 static int add_saved_vm_state(struct microvm *vm, struct err *err) {
     static const char *const names[] = VM_SAVED_FILES;
     if (!has_saved_vm_files(vm->memory, names)) {
@@ -127,6 +152,7 @@ static int add_saved_vm_state(struct microvm *vm, struct err *err) {
     int32_t *const at[] = {&s->fd_facts, &s->fd_state, &s->fd_memory};
     for (size_t i = 0; i < VM_SAVED__COUNT; i++) {
         int fd = openat(vm->memory, names[i], O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+        if (fd >= 0 && i == VM_SAVED_MEMORY) s->is_shared = share_saved_memory(vm, &fd);
         *at[i] = fd < 0 ? err_set(err, -errno, "cannot open the saved memory")
                         : microvm__add_inherited_fd(vm, fd, err);
         if (*at[i] < 0) return *at[i];
@@ -142,6 +168,8 @@ int microvm_add_memory_and_limits(struct microvm *vm, struct cgroup_limits *l, s
                       vm_overhead_bytes(vm->order.cpus, vm->order.emulated);
     if (vm->order.template_ && vm->order.template_->make)
         l->memory_bytes += (uint64_t) VM_TEMPLATE_MIB << 20;
+    /* A write to a hole of the shared image fills that too, at the cost of the first VM. */
+    if (vm->order.saved && vm->order.saved->is_shared) l->memory_bytes += vm->order.memory_bytes;
     l->pids = JAIL_PIDS;
     l->devices = &kvm; /* never the workload's rules: `privileged` applies only in the guest */
     l->n_devices = vm->order.emulated ? 0 : 1;

@@ -16,15 +16,22 @@
 #include "runtime/vm/vm.h"
 
 enum {
-    REFRESH_MS = 60000,  /* another kernel or QEMU may have been installed */
-    TEMPLATES_SHARE = 8, /* templates are used only if they fit in 1/8 of the node's memory */
+    REFRESH_MS = 60000,      /* another kernel or QEMU may have been installed */
+    SHARED_MEMORY_SHARE = 8, /* no reservation covers it */
+    TEMPLATES_SHARE = 8,     /* templates are used only if they fit in 1/8 of the node's memory */
     TEMPLATES_GUEST_MIB = 2048, /* a larger guest's page metadata would exceed VM_TEMPLATE_MIB */
 };
+
+static uint64_t physical_bytes(void) {
+    const long pages = sysconf(_SC_PHYS_PAGES), size = sysconf(_SC_PAGESIZE);
+    return pages > 0 && size > 0 ? (uint64_t) pages * (uint64_t) size : 0;
+}
 
 void microvm_node_init(struct microvm_node *n, const struct paths *p, bool emulate) {
     struct err err = {0};
     *n = (struct microvm_node){0};
     pthread_mutex_init(&n->mutex, NULL); /* cannot fail with default attributes */
+    shared_memory_init(&n->shared, physical_bytes() / SHARED_MEMORY_SHARE);
     paths_state(p, "vm", n->folder);
     paths_state(p, MICROVM_KERNELS, n->kernels);
     const bool has_qemu = access(VM_QEMU, X_OK) == 0;
@@ -57,6 +64,7 @@ static void drop_boot_files(struct microvm_node *n) {
 void microvm_node_fini(struct microvm_node *n) {
     drop_boot_files(n);
     vm_templates_fini(&n->templates);
+    shared_memory_fini(&n->shared);
     pthread_mutex_destroy(&n->mutex);
 }
 
@@ -115,9 +123,7 @@ int microvm_node_open_boot_files(struct microvm_node *n, const char *kernel, str
 }
 
 static bool can_use_template(const struct vm_kind *k) {
-    long pages = sysconf(_SC_PHYS_PAGES), size = sysconf(_SC_PAGESIZE);
-    uint64_t mib = pages > 0 && size > 0 ? (uint64_t) pages * (uint64_t) size >> 20 : 0;
-    return mib / TEMPLATES_SHARE >= TEMPLATES_MAX * VM_TEMPLATE_MIB &&
+    return (physical_bytes() >> 20) / TEMPLATES_SHARE >= TEMPLATES_MAX * VM_TEMPLATE_MIB &&
            k->memory_bytes >> 20 <= TEMPLATES_GUEST_MIB;
 }
 

@@ -7,6 +7,7 @@
 #include <pthread.h>
 #include <stdbool.h>
 
+#include "agent/prepare/shared_memory.h"
 #include "proto/base/map.h"
 #include "proto/base/paths.h"
 #include "proto/base/str.h"
@@ -17,6 +18,7 @@ struct microvm_node {
     bool offered, emulated;
     char why[ERR_TEXT_MAX]; /* the reason, if not offered */
     char folder[PATHS_FULL_MAX], kernels[PATHS_FULL_MAX];
+    struct shared_memory shared;
 
     pthread_mutex_t mutex; /* guards the fields below, which are refreshed periodically */
     struct map boots;      /* struct vm_boot, by kernel name; "": the default */

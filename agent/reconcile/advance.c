@@ -235,12 +235,19 @@ static bool is_killed(const struct task *t) {
     return t->st && t->st->orders.kill;
 }
 
+static void set_kill_reason(struct task *t) {
+    if (*t->st->spec->spec->sandbox)
+        rec__set_reason(t, "the sandbox was paused, removed or has timed out");
+    else
+        rec__set_reason(t, "killed by `orlop kill`");
+}
+
 static bool has_address(const struct task *t) {
     return t->st && t->st->spec->n_addresses > 0;
 }
 
 static bool stop_running(struct rec *r, struct task *t) {
-    if (is_killed(t)) rec__set_reason(t, "killed by `orlop kill`");
+    if (is_killed(t)) set_kill_reason(t);
     rec__set_task_state(r, t,
                         is_killed(t)     ? TASK_CLOSING
                         : has_address(t) ? TASK_DRAINING
@@ -386,7 +393,7 @@ static bool advance_stopping(struct rec *r, struct task *t) {
     if (is_hurried(r, t) && t->deadline_ms > r->now_ms + REC_KILL_MS)
         t->deadline_ms = r->now_ms + REC_KILL_MS;
     if (is_killed(t)) {
-        rec__set_reason(t, "killed by `orlop kill`");
+        set_kill_reason(t);
         rec__set_task_state(r, t, TASK_CLOSING, "killed");
         return true;
     }

@@ -100,13 +100,19 @@ static int begin_store_capture(struct capture *c, const struct snapstore_source 
     if (c->request->as_patches) store.bases = c->files.bases;
     store.memory_bytes = &c->spent->bytes;
     int r = snapstore_begin(&store, sources, n, ret, &c->err);
-    if (r == 0) c->room_bytes += snapstore_estimated_bytes(*ret);
-    if (r < 0 || !c->request->limited || c->room_bytes <= c->request->room_bytes) return r;
+    if (r < 0 || !c->request->limited) return r;
+
+    /* With `store_counts`, the files are in the store by the time that the memory is added. */
+    const uint64_t stored = c->request->store_counts ? snapstore_stored_bytes(*ret) : 0;
+    const uint64_t left = stored < c->request->room_bytes ? c->request->room_bytes - stored : 0;
+    if (c->request->store_counts) c->room_bytes = 0;
+    c->room_bytes += snapstore_estimated_bytes(*ret);
+    if (c->room_bytes <= left) return 0;
     return err_say(&c->err, -EDQUOT,
                    "the tenant's snapshots would be above its quota: %llu MiB are left, and this "
                    "one needs %llu MiB; free space with `orlop snapshot rm`, or remove paused "
                    "sandboxes or templates",
-                   (unsigned long long) (c->request->room_bytes >> 20),
+                   (unsigned long long) (left >> 20),
                    (unsigned long long) ((c->room_bytes + (1 << 20) - 1) >> 20));
 }
 

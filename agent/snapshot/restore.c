@@ -279,7 +279,9 @@ static int restore_into_staging_dir(const struct restore_dir *f, int dir,
     bool is_linked = uses_memory_cache(f) && memory_cache_link_if_cached(store, &how->tree, part);
     int r = is_linked ? 0 : extract_and_validate_tree(f, part, store, how, err);
     if (r < 0) return r;
-    if (is_volume_restore(f)) r = staged_checksum_record(dir, "part");
+    if (uses_memory_cache(f))
+        r = fd_replace_file(part, VM_SAVED_TREE, f->what->tree, strlen(f->what->tree), 0600);
+    if (r == 0 && is_volume_restore(f)) r = staged_checksum_record(dir, "part");
     if (r == 0) r = fd_replace_file(dir, "tree", f->what->tree, strlen(f->what->tree), 0600);
     if (r == 0) r = move_durably(dir, "part", "new");
     if (r == 0) r = sync_directory(dir, "..");

@@ -77,6 +77,7 @@ static void clean_run(void *ctx) {
         billing_record_final_usage(&j->agent->billing, j->spec, j->sandbox, j->cgroup,
                                    j->relayed_bytes);
     j->status = cleanup_attempt(p, j->sandbox, j->cgroup, &j->err);
+    shared_memory_drop_unused(&j->agent->microvm.shared);
 }
 
 static void clean_end(struct clean_job *j) {

@@ -112,14 +112,14 @@ static int estimate_space(struct snapstore_capture *c, struct err *err) {
 /* Fails if copies of the files being written would not fit. Assumes that they can reuse every stored chunk. */
 static int check_busy_files_fit(struct snapstore_capture *c, struct err *err) {
     const int64_t quiet_ms = c->shelf.options.quiet_ms;
-    uint64_t busy = 0, stored = 0;
+    const uint64_t stored = snapstore_stored_bytes(c);
+    uint64_t busy = 0;
     /* A file that was written just before the capture would count as being in use. */
     (void) TEMP_FAILURE_RETRY(
         poll(NULL, 0, (quiet_ms > 0 ? (int) quiet_ms : CAPTURE_QUIET_MS) + CLOCK_TICK_MS));
     int r = scan_all_sources(c, CAPTURE_BEGIN, err);
     if (r < 0) return r;
     for (size_t i = 0; i < c->n_sources; i++) busy += c->sources[i].busy_bytes;
-    for (uint32_t i = 0; i < c->chunks->n; i++) stored += c->chunks->all[i].is.len;
     if (busy > stored) c->room_bytes += busy - stored;
     r = snapdir_check_free_space(&c->shelf, c->shelf.top, c->room_bytes, err);
     return r < 0 && busy ? err_wrap(err, r, "cannot copy the files that are in use") : r;
@@ -167,6 +167,12 @@ int snapstore_begin(const struct snapstore *s, const struct snapstore_source *so
     else
         *ret = c;
     return r;
+}
+
+uint64_t snapstore_stored_bytes(const struct snapstore_capture *c) {
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; c->chunks && i < c->chunks->n; i++) bytes += c->chunks->all[i].is.len;
+    return bytes;
 }
 
 uint64_t snapstore_estimated_bytes(const struct snapstore_capture *c) {

@@ -94,6 +94,8 @@ must_use int snapstore_begin(const struct snapstore *s, const struct snapstore_s
                              size_t n, struct snapstore_capture **ret, struct err *err);
 /* Estimated space needed: the size of directories new to the store, plus the growth of the others. */
 uint64_t snapstore_estimated_bytes(const struct snapstore_capture *c);
+/* The size of the data that the store has already; shared data counts once. */
+uint64_t snapstore_stored_bytes(const struct snapstore_capture *c);
 /* Pre-copies data while the directories are in use. Optional and repeatable. */
 must_use int snapstore_precopy(struct snapstore_capture *c, struct err *err);
 /* Captures the final state. Writers must be frozen until it returns; the directories are not needed afterwards. */

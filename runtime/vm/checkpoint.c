@@ -109,11 +109,13 @@ static int check_checkpoint_compatible(const struct saved_machine *m, struct err
 int vm_checkpoint_write(const struct saved_machine *m, const int files[static VM_SAVED__COUNT],
                         int asker, struct err *err) {
     uint64_t bytes = m->order->memory_bytes;
-    const struct vmm_save how = {files[VM_SAVED_STATE], vm_checkpoint_state_max(m), asker};
+    const bool is_private = vm_maps_shared_memory(m->order);
+    const struct vmm_save how = {files[VM_SAVED_STATE], vm_checkpoint_state_max(m), asker,
+                                 files[VM_SAVED_MEMORY], is_private ? bytes : 0};
     int r = m->vmm->save(m->monitor, &how, err);
     if (r < 0) return r;
-    if (m->memory >= 0)
-        r = template_copy_sparse_file(m->memory, files[VM_SAVED_MEMORY], (off_t) bytes);
+    if (m->memory >= 0 && !is_private)
+        r = sparse_copy_file(m->memory, files[VM_SAVED_MEMORY], (off_t) bytes);
     return r < 0 ? err_set(err, r, "cannot write the micro-VM's memory checkpoint")
                  : write_compatibility_facts(m, files[VM_SAVED_FACTS], err);
 }
@@ -123,8 +125,8 @@ int vm_checkpoint_load(const struct saved_machine *m, struct err *err) {
     int r = m->vmm->await(m->monitor, err);
     if (r == 0) r = check_checkpoint_compatible(m, err);
     if (r < 0) return r;
-    if (m->memory >= 0)
-        r = template_copy_sparse_file(s->fd_memory, m->memory, (off_t) m->order->memory_bytes);
+    if (m->memory >= 0 && !s->is_shared)
+        r = sparse_copy_file(s->fd_memory, m->memory, (off_t) m->order->memory_bytes);
     if (r < 0) return err_set(err, r, "cannot read the micro-VM's memory checkpoint");
     r = m->vmm->load(m->monitor, s->fd_state, err);
     return r < 0 ? r : m->vmm->go_on(m->monitor, err);

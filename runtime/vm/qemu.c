@@ -11,6 +11,7 @@
 
 #include "proto/base/mem.h"
 #include "qmp.h"
+#include "ram_stream.h"
 #include "tsc.h"
 #include "vm.h"
 #include "vmm.h"
@@ -77,10 +78,12 @@ static int add_machine_type_options(struct strv *to, const Orlop__VmOrder *o, in
                     : "microvm,isa-serial=on,rtc=on,mem-merge=off";
     if (memory < 0) return add_option(to, "-M", mem_strdup(machine));
     int r = add_option(to, "-object",
-                       mem_printf("memory-backend-file,id=memory,size=%juM,align=2M,"
-                                  "mem-path=/proc/self/fd/%d,share=on",
-                                  (uintmax_t) (o->memory_bytes >> 20), memory));
-    return r < 0 ? r : add_option(to, "-M", mem_printf("%s,memory-backend=memory", machine));
+                       mem_printf("memory-backend-file,id=" RAM_STREAM_BLOCK ",size=%juM,align=2M,"
+                                  "mem-path=/proc/self/fd/%d,share=%s",
+                                  (uintmax_t) (o->memory_bytes >> 20), memory,
+                                  vm_maps_shared_memory(o) ? "off" : "on"));
+    return r < 0 ? r
+                 : add_option(to, "-M", mem_printf("%s,memory-backend=" RAM_STREAM_BLOCK, machine));
 }
 
 static bool starts_from_saved_state(const Orlop__VmOrder *o) {
@@ -156,7 +159,9 @@ static int build_arguments(const Orlop__VmOrder *o, const struct vmm_ends *ends,
     if (r == 0) r = add_sockets(ret, ends); /* before the devices that use them */
     for (size_t i = 1; r == 0 && i < array_len(fixed); i++) r = strv_add(ret, fixed[i]);
     if (r == 0) r = add_control_serial_port(ret, o);
-    if (r == 0) r = add_virtio(ret, o, "balloon", ",free-page-reporting=on");
+    /* QEMU cannot free a private page of a file. */
+    if (r == 0 && !o->may_share_memory)
+        r = add_virtio(ret, o, "balloon", ",free-page-reporting=on");
     if (r == 0) r = add_machine_type_options(ret, o, ends->memory);
     if (r == 0 && starts_from_saved_state(o)) r = add_option(ret, "-incoming", mem_strdup("defer"));
     if (r == 0) r = add_processor(ret, o);

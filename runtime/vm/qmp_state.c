@@ -16,6 +16,7 @@
 #include "proto/base/str.h"
 #include "proto/platform/fd_pass.h"
 #include "qmp.h"
+#include "ram_stream.h"
 
 enum { RESPONSE_TIMEOUT_MS = 20000, SLICE_MS = 1000, POLL_INTERVAL_MS = 2 };
 enum { CHUNK_BYTES = 64 << 10, CHUNKS_AT_ONCE = 64 };
@@ -46,9 +47,19 @@ static int send_command(int socket, const char *command, int fd) {
 struct flow {
     int socket; /* QEMU has the other end; -1 when complete */
     int file;
-    bool out;           /* from QEMU into the file */
-    off_t at;           /* in the file */
-    uint64_t max_bytes; /* limit on the saved state */
+    bool out;            /* from QEMU into the file */
+    off_t at;            /* in the file */
+    uint64_t max_bytes;  /* limit on the saved state */
+    struct split *split; /* NULL: the file gets the whole stream */
+};
+
+/* Moves the pages in a stream to a memory file. */
+struct split {
+    struct ram_stream stream;
+    int memory;
+    uint64_t written_end;   /* the file has only holes from here */
+    uint64_t received, len; /* in all, and in BYTES */
+    uint8_t bytes[CHUNK_BYTES + RAM_STREAM_ITEM_MAX];
 };
 
 static int state_transfer_open(struct flow *f, int file, bool out, int *ret_other,
@@ -63,19 +74,65 @@ static int state_transfer_open(struct flow *f, int file, bool out, int *ret_othe
                : 0;
 }
 
+static int write_exactly(int fd, const void *data, size_t len, off_t at) {
+    const ssize_t n = pwrite(fd, data, len, at);
+    return n < 0 ? -errno : (size_t) n == len ? 0 : -ENOSPC;
+}
+
+static int write_state(struct flow *f, const void *data, size_t len) {
+    if ((uint64_t) f->at + len > f->max_bytes) return -EMSGSIZE;
+    f->at += (off_t) len;
+    return write_exactly(f->file, data, len, f->at - (off_t) len);
+}
+
+/* END is that of the item. A page can come twice. */
+static int write_page(struct split *s, const struct ram_item *item, const uint8_t *end) {
+    static const uint8_t zeros[RAM_STREAM_PAGE];
+    const bool is_zero = item->kind == RAM_ITEM_ZERO_PAGE;
+    if (is_zero && item->offset >= s->written_end) return 0;
+    if (item->offset >= s->written_end) s->written_end = item->offset + RAM_STREAM_PAGE;
+    return write_exactly(s->memory, is_zero ? zeros : end - RAM_STREAM_PAGE, RAM_STREAM_PAGE,
+                         (off_t) item->offset);
+}
+
+static int write_complete_items(struct flow *f, struct split *s) {
+    struct ram_item item;
+    size_t at = 0;
+    for (ssize_t n; (n = ram_stream_next(&s->stream, s->bytes + at, s->len - at, &item)) != 0;) {
+        if (n < 0) return (int) n;
+        const int r = item.kind == RAM_ITEM_STATE ? write_state(f, s->bytes + at, (size_t) n)
+                                                  : write_page(s, &item, s->bytes + at + n);
+        if (r < 0) return r;
+        at += (size_t) n;
+    }
+    s->len -= at;
+    memmove(s->bytes, s->bytes + at, s->len);
+    return 0;
+}
+
+static ssize_t receive_and_split_chunk(struct flow *f, struct split *s) {
+    const ssize_t n = recv(f->socket, s->bytes + s->len, CHUNK_BYTES, 0);
+    if (n < 0) return -errno;
+    if (n == 0) return s->stream.state == RAM_STREAM_DEVICES ? 0 : -EBADMSG;
+    s->len += (size_t) n;
+    s->received += (size_t) n;
+    if (s->received > f->max_bytes + 2 * s->stream.memory_bytes) return -EMSGSIZE;
+    const int r = write_complete_items(f, s);
+    return r < 0 ? r : n;
+}
+
 /* Like send_chunk(), returns the number of bytes, 0 at the end, or a negative errno. */
-static ssize_t receive_chunk(const struct flow *f) {
+static ssize_t receive_chunk(struct flow *f) {
     static char bytes[CHUNK_BYTES];
-    ssize_t n = recv(f->socket, bytes, sizeof bytes, 0);
-    if (n > 0 && (uint64_t) (f->at + n) > f->max_bytes) return -EMSGSIZE;
-    if (n > 0) n = pwrite(f->file, bytes, (size_t) n, f->at);
-    return n < 0 ? -errno : n;
+    if (f->split) return receive_and_split_chunk(f, f->split);
+    const ssize_t n = recv(f->socket, bytes, sizeof bytes, 0);
+    const int r = n < 0 ? -errno : write_state(f, bytes, (size_t) n);
+    return r < 0 ? r : n;
 }
 
 /* The state can include the guest's whole memory, and sendfile avoids copying that twice. */
-static ssize_t send_chunk(const struct flow *f) {
-    off_t at = f->at;
-    const ssize_t n = sendfile(f->socket, f->file, &at, CHUNK_BYTES);
+static ssize_t send_chunk(struct flow *f) {
+    const ssize_t n = sendfile(f->socket, f->file, &f->at, CHUNK_BYTES);
     return n < 0 ? -errno : n;
 }
 
@@ -87,7 +144,6 @@ static int state_transfer_pump(struct flow *f, struct err *err) {
         if (n == -EMSGSIZE) return err_say(err, -EFBIG, "the VM state exceeds its size limit");
         if (n < 0) return err_set(err, (int) n, "cannot transfer the VM state");
         if (n == 0) fd_close(&f->socket);
-        f->at += n;
     }
     return 0;
 }
@@ -171,6 +227,17 @@ static void cancel_migration(struct vmm_monitor *m) {
     }
 }
 
+static int begin_split(struct flow *f, const struct vmm_save *how, struct err *err) {
+    static struct split split;
+    split.stream = (struct ram_stream){.memory_bytes = how->memory_bytes};
+    split.memory = how->memory_out;
+    split.written_end = split.received = split.len = 0;
+    f->split = &split;
+    return ftruncate(split.memory, (off_t) how->memory_bytes) < 0
+               ? err_set(err, -errno, "cannot write the micro-VM's memory")
+               : 0;
+}
+
 int qmp_save(struct vmm_monitor *m, const struct vmm_save *how, struct err *err) {
     struct flow f = {.socket = -1};
     auto_fd int other = -1;
@@ -180,6 +247,7 @@ int qmp_save(struct vmm_monitor *m, const struct vmm_save *how, struct err *err)
     if (r == 0) r = execute(m, stop, -1, err);
     if (r == 0) r = state_transfer_open(&f, how->out, true, &other, err);
     f.max_bytes = how->max_bytes;
+    if (r == 0 && how->memory_bytes) r = begin_split(&f, how, err);
     if (r == 0) r = execute(m, get_fd, other, err);
     fd_close(&other); /* otherwise the flow never sees EOF */
     if (r == 0) r = migrate_out(m, &f, how->cancel, err);

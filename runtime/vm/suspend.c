@@ -102,7 +102,7 @@ static int copy_and_sync_in_steps(int source, int file, int wakeup) {
         return -errno;
     for (off_t at = 0; at < st.st_size; at += STEP_BYTES) {
         if (is_woken(wakeup, 0)) return -ECANCELED;
-        int r = source >= 0 ? template_copy_range(source, file, at, at + STEP_BYTES) : 0;
+        int r = source >= 0 ? sparse_copy_range(source, file, at, at + STEP_BYTES) : 0;
         if (r < 0) return r;
         if (sync_file_range(file, at, STEP_BYTES, and_wait) < 0) return -errno;
     }
@@ -113,7 +113,8 @@ static int copy_and_sync_in_steps(int source, int file, int wakeup) {
 
 static int write_state_and_memory(const struct saved_machine *m, int wakeup, struct err *err) {
     const Orlop__VmSuspend *files = m->order->suspend;
-    const struct vmm_save how = {files->fd_state, vm_checkpoint_state_max(m), wakeup};
+    const struct vmm_save how = {
+        .out = files->fd_state, .max_bytes = vm_checkpoint_state_max(m), .cancel = wakeup};
     int r = m->vmm->save(m->monitor, &how, err);
     if (r < 0) return r;
     r = copy_and_sync_in_steps(-1, files->fd_state, wakeup);
@@ -165,7 +166,7 @@ int suspend_load(const struct saved_machine *m, struct err *err) {
     const Orlop__VmSuspend *files = m->order->suspend;
     int r = 0;
     if (m->memory >= 0)
-        r = template_copy_sparse_file(files->fd_memory, m->memory, (off_t) m->order->memory_bytes);
+        r = sparse_copy_file(files->fd_memory, m->memory, (off_t) m->order->memory_bytes);
     return r < 0 ? err_set(err, r, "cannot read its memory from disk")
                  : m->vmm->load(m->monitor, files->fd_state, err);
 }

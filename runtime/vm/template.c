@@ -15,54 +15,17 @@
 #include "template_cache.h"
 #include "vm.h"
 
-enum { PAGE = 4096 };
-
-/* Returns the length of the leading run of non-zero pages if FULL, or of zero pages otherwise. */
-static size_t page_run_length(const char *p, size_t n, bool full) {
-    static const char zeros[PAGE];
-    size_t at = 0;
-    while (at < n && (memcmp(p + at, zeros, n - at < PAGE ? n - at : PAGE) != 0) == full)
-        at += PAGE;
-    return at < n ? at : n;
-}
-
-/* Skips zero pages, which are a quarter of those that a kernel has touched. */
-static int write_nonzero_pages(int to, const char *bytes, size_t n, off_t at) {
-    for (size_t i = page_run_length(bytes, n, false); i < n;
-         i += page_run_length(bytes + i, n - i, false)) {
-        size_t some = page_run_length(bytes + i, n - i, true);
-        ssize_t written = pwrite(to, bytes + i, some, at + (off_t) i);
-        if (written != (ssize_t) some) return written < 0 ? -errno : -ENOSPC;
-        i += some;
-    }
-    return 0;
-}
-
-/* Preserves holes. Uses read and write because a mapping is slower, and reading a memfd's hole
- * through a mapping allocates it. */
-int template_copy_range(int from, int to, off_t start, off_t end) {
-    static char bytes[64 << 10];
-    for (off_t at = start; at < end;) {
-        at = lseek(from, at, SEEK_DATA);
-        if (at < 0) return errno == ENXIO ? 0 : -errno;
-        if (at >= end) break;
-        size_t want = end - at < (off_t) sizeof bytes ? (size_t) (end - at) : sizeof bytes;
-        ssize_t n = pread(from, bytes, want, at);
-        int r = n > 0 ? write_nonzero_pages(to, bytes, (size_t) n, at) : -EIO;
-        if (r < 0) return r;
-        at += n;
-    }
-    return 0;
-}
-
-int template_copy_sparse_file(int from, int to, off_t size) {
-    return ftruncate(to, size) < 0 ? -errno : template_copy_range(from, to, 0, size);
-}
-
 int template_memory(const Orlop__VmOrder *o, int *ret, struct err *err) {
     off_t size = (off_t) o->memory_bytes;
     *ret = -1;
-    if (!o->template_ && !(o->saved && lseek(o->saved->fd_memory, 0, SEEK_END) > 0)) return 0;
+    if (vm_maps_shared_memory(o)) {
+        *ret = fcntl(o->saved->fd_memory, F_DUPFD_CLOEXEC, 3);
+        return *ret < 0 ? err_set(err, -errno, "cannot open the shared memory") : 0;
+    }
+    if (!o->template_ && !o->may_share_memory &&
+        !(o->saved && lseek(o->saved->fd_memory, 0, SEEK_END) > 0))
+        return 0;
+
     auto_fd int fd = open(VM_MEMORY_DIR, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
     if (fd < 0 && errno == ENOENT) fd = memfd_create("guest", MFD_CLOEXEC);
     if (fd < 0) return err_set(err, -errno, "cannot set up memory for the guest");
@@ -84,12 +47,13 @@ static int save_template(const struct vmm_ops *vmm, struct vmm_monitor *monitor,
     struct stat st, all;
     auto_fd int state = sys_memfd_create("state", MFD_CLOEXEC);
     if (state < 0) return state;
-    int r = vmm->save(monitor, &(struct vmm_save){state, VMM_STATE_MAX, -1}, err);
+    int r = vmm->save(
+        monitor, &(struct vmm_save){.out = state, .max_bytes = VMM_STATE_MAX, .cancel = -1}, err);
     if (r < 0) return r;
     if (fstat(state, &st) < 0 || fstat(memory, &all) < 0) return -errno;
     if (st.st_size <= 0 || st.st_size > VMM_STATE_MAX) return -EFBIG;
-    r = template_copy_sparse_file(memory, t->fd_memory, all.st_size);
-    if (r == 0) r = template_copy_sparse_file(state, t->fd_state, st.st_size);
+    r = sparse_copy_file(memory, t->fd_memory, all.st_size);
+    if (r == 0) r = sparse_copy_file(state, t->fd_state, st.st_size);
     if (r == 0) r = seal(t->fd_memory);
     return r == 0 ? seal(t->fd_state) : r;
 }
@@ -115,8 +79,7 @@ int template_restore_vm(const struct vmm_ops *vmm, struct vmm_monitor *monitor,
                         const Orlop__VmTemplate *t, int memory, struct err *err) {
     char path[32];
     struct stat st;
-    int r = fstat(memory, &st) < 0 ? -errno
-                                   : template_copy_sparse_file(t->fd_memory, memory, st.st_size);
+    int r = fstat(memory, &st) < 0 ? -errno : sparse_copy_file(t->fd_memory, memory, st.st_size);
     if (r < 0) return err_set(err, r, "cannot set up memory for the guest");
     snprintf(path, sizeof path, "/proc/self/fd/%d", t->fd_state);
     auto_fd int state = open(path, O_RDONLY | O_CLOEXEC); /* for a private file offset */

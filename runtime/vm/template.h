@@ -7,9 +7,10 @@
 
 #include <sys/types.h>
 
+#include "sparse_copy.h"
 #include "vmm.h"
 
-/* Creates an empty file for the guest's memory, owned by the caller; -1 if none is needed. */
+/* Creates an empty file for the guest's memory, or opens the shared one. The caller owns it; -1 if none is needed. */
 must_use int template_memory(const Orlop__VmOrder *order, int *ret, struct err *err);
 
 /* Saves the VM into template T and resumes it. If only the copy fails, T stays unsealed and no error is returned. */
@@ -19,12 +20,6 @@ must_use int template_make(const struct vmm_ops *vmm, struct vmm_monitor *monito
 /* Loads T into the VM and resumes it. QEMU may still be starting during the copy. */
 must_use int template_restore_vm(const struct vmm_ops *vmm, struct vmm_monitor *monitor,
                                  const Orlop__VmTemplate *t, int memory, struct err *err);
-
-/* Copies SIZE bytes to the empty file TO, preserving holes. */
-must_use int template_copy_sparse_file(int from, int to, off_t size);
-
-/* Copies the bytes from START to END, which must be a hole in TO. */
-must_use int template_copy_range(int from, int to, off_t start, off_t end);
 
 /* Marks T as bad after a clone failed, so that the agent stops using it. */
 void template_invalidate(const Orlop__VmTemplate *t);

@@ -57,6 +57,8 @@ struct exec_packet {
 enum { VM_SAVE_HOLD = 'h', VM_SAVE_HOLD_MS = 120000 };
 #define VM_SAVED_FILES                                                                             \
     { "facts", "state", "memory" }
+#define VM_SAVED_TREE                                                                              \
+    "tree" /* beside them in a sandbox's directory: the digest of their snapshot tree */
 enum { VM_SAVED_FACTS, VM_SAVED_STATE, VM_SAVED_MEMORY, VM_SAVED__COUNT };
 struct vm_save_response {
     uint32_t failed;

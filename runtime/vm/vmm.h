@@ -10,6 +10,11 @@
 #include "proto/base/err.h"
 #include "proto/base/str.h"
 
+/* The VM's changes to its memory are private, so the file does not have them. */
+static inline bool vm_maps_shared_memory(const Orlop__VmOrder *o) {
+    return o->saved && o->saved->is_shared;
+}
+
 /* The monitor's ends of three socket pairs. */
 struct vmm_ends {
     int control;    /* becomes the port by which orlop-guest speaks with us */
@@ -46,7 +51,9 @@ enum { VMM_STATE_MAX = 64 << 20 }; /* of a machine without its memory */
 struct vmm_save {
     int out;
     uint64_t max_bytes;
-    int cancel; /* the save is cancelled when this becomes readable; -1: never */
+    int cancel;            /* the save is cancelled when this becomes readable; -1: never */
+    int memory_out;        /* an empty file for the memory, if it is mapped privately */
+    uint64_t memory_bytes; /* 0: it is not */
 };
 
 struct vmm_ops {

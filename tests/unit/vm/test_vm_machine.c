@@ -215,7 +215,8 @@ static void test_a_state_is_saved_through_a_socket(void **state) {
     if (pid == 0) play_qemu_11(ends[1]);
     struct vmm_monitor m = {.fd = ends[0], .greeted = true};
     buf_init(&m.in, VMM_LINE_MAX);
-    int r = qmp_save(&m, &(struct vmm_save){file, VMM_STATE_MAX, -1}, NULL);
+    int r = qmp_save(&m, &(struct vmm_save){.out = file, .max_bytes = VMM_STATE_MAX, .cancel = -1},
+                     NULL);
     buf_fini(&m.in);
     fd_close(&m.fd);
     assert_int_equal(waitpid(pid, &status, 0), pid);

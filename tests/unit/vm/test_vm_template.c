@@ -207,7 +207,7 @@ static void test_no_more_is_copied_than_its_memory(void **state) {
     (void) state;
     struct fixture f;
     set_up(&f);
-    assert_int_equal(template_copy_sparse_file(f.memory, f.template.fd_memory, MIB), 0);
+    assert_int_equal(sparse_copy_file(f.memory, f.template.fd_memory, MIB), 0);
     assert_int_equal(lseek(f.template.fd_memory, 0, SEEK_END), MIB);
     tear_down(&f);
 }
