@@ -12,5 +12,5 @@ file(GLOB daemon CONFIGURE_DEPENDS *.c api/*.c cluster/*.c core/*.c fanout/*.c f
   problems/*.c session/*.c sim/*.c)
 add_library(orlop_scheduler STATIC ${daemon})
 target_link_libraries(orlop_scheduler PUBLIC orlop_options orlop_scheduler_core orlop_pb_http orlop_pb_sim
-  PRIVATE orlop_store orlop_bus PkgConfig::jansson PkgConfig::libcrypto PkgConfig::libuv)
+  PRIVATE orlop_store orlop_bus orlop_http1 PkgConfig::jansson PkgConfig::libcrypto PkgConfig::libuv)
 set_property(SOURCE methods.c features/metrics/metrics.c APPEND PROPERTY COMPILE_DEFINITIONS ORLOP_VERSION="${PROJECT_VERSION}")

@@ -178,7 +178,8 @@ static uint32_t count_omitted(const ProtobufCMessage *response) {
 
 static int request_list(struct client *c, const struct list_command *verb,
                         const struct list_options *o, struct arena *a, void **ret) {
-    const int r = client_call_untyped(c, verb->method, verb->request, a, ret);
+    const int r = verb->fetch ? verb->fetch(c, a, ret)
+                              : client_call_untyped(c, verb->method, verb->request, a, ret);
     return !r && verb->filter ? verb->filter(verb->usage, &o->filter_texts, *ret) : r;
 }
 

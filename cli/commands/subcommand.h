@@ -14,6 +14,8 @@ struct list_command {
     const struct usage *usage;
     uint32_t method; /* the first field of its response is the list */
     const ProtobufCMessage *request;
+    int (*fetch)(struct client *c, struct arena *a,
+                 void **ret);            /* instead of those two; may be NULL */
     const struct field *fields;          /* rows.h; a row is an item as JSON */
     const char *key;                     /* the field that -q prints; NULL: Name */
     char **app;                          /* the field of REQUEST that -p sets; NULL: no -p option */

@@ -5,7 +5,8 @@
  * SOCKET, which identifies the caller (proto/bus/http_worker.h), and authorizes nothing itself.
  * --for-tenant SOCKET: the same at the lowest CPU priority, for a tenant with no cgroup here.
  * --api SOCKET: worker for Orlop's API and dashboard (api/README.md); it has no identity at SOCKET.
- * --proxied-api SOCKET, --webhooks SOCKET: the same behind a route's proxy; the second serves only Git webhooks.
+ * --proxied-api SOCKET, --webhooks SOCKET, --guests SOCKET: the same behind a route's proxy; the second serves only Git
+ * webhooks, and the third only the ports of sandboxes.
  * --builder ORLOP: see docker/builder.h. */
 #include <errno.h>
 #include <signal.h>
@@ -83,6 +84,8 @@ int main(int argc, char *argv[]) {
         r = run_api_worker(argv[2], &serve_proxied_ops, &err);
     } else if (argc == 3 && str_eq(argv[1], "--webhooks")) {
         r = run_api_worker(argv[2], &serve_webhook_ops, &err);
+    } else if (argc == 3 && str_eq(argv[1], "--guests")) {
+        r = run_api_worker(argv[2], &serve_guest_ops, &err);
     } else if (argc == 3 && str_eq(argv[1], "--builder")) {
         r = run_builder(argv[2], &err);
     } else {

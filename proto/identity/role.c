@@ -13,7 +13,12 @@ static const char *const names[ROLE__COUNT] = {
     [ROLE_TENANT] = "tenant",
     [ROLE_TENANT_VIEWER] = "tenant-viewer",
     [ROLE_DEPLOYER] = "deployer",
+    [ROLE_SANDBOXES] = "sandboxes",
 };
+
+enum role role_in_tenant(enum role r) {
+    return r == ROLE_ADMIN ? ROLE_TENANT : r == ROLE_SANDBOXES ? r : ROLE_TENANT_VIEWER;
+}
 
 const char *role_name(enum role r) {
     return names[r];

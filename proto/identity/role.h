@@ -11,11 +11,14 @@ enum role {
     ROLE_ADMIN,
     ROLE_TENANT, /* administrator of one tenant, named in the member record */
     ROLE_TENANT_VIEWER,
-    ROLE_DEPLOYER, /* of one app, named in the member record */
+    ROLE_DEPLOYER,  /* of one app, named in the member record */
+    ROLE_SANDBOXES, /* only for API tokens, which may belong to a tenant */
     ROLE__COUNT
 };
 
 const char *role_name(enum role r);    /* "node"; "none" */
 enum role role_of_name(const char *s); /* ROLE_NONE: no such role */
+/* What a token with the role R gets in a tenant: a distinct role, to which older versions grant nothing. */
+enum role role_in_tenant(enum role r);
 
 #endif

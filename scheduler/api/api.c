@@ -236,6 +236,7 @@ static int let_in(const struct sched *s, const struct bus_peer *peer, struct sco
         m = method_lookup(q->method);
         r = roles_check(s, peer, need_of(m, true), why);
     }
+    if (r == 0 && m && m->need != NEED_NOTHING) r = roles_check_method(peer->role, q->method, why);
     if (r < 0) return r;
     if (peer->bears && peer->role && !source_rights && m &&
         m->flow == FLOW_INTERNAL) /* their handlers ask who is at the other end */

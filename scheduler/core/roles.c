@@ -4,8 +4,10 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "bus.pb-c.h"
 #include "group.h"
 #include "proto/base/str.h"
+#include "sandbox.pb-c.h"
 #include "scheduler/state/members.h"
 
 /* Root, the scheduler's user, or a member of the group orlop. The socket's mode enforces the same,
@@ -25,6 +27,7 @@ static bool role_has_permission(enum role role, enum roles_need need) {
         [ROLE_TENANT] = ALL, /* limited to its tenant by api/scope.c */
         [ROLE_TENANT_VIEWER] = 1 << NEED_READ,
         [ROLE_DEPLOYER] = 1 << NEED_READ | 1 << NEED_WRITE, /* limited by api/deployer.c */
+        [ROLE_SANDBOXES] = ALL,                             /* limited by roles_check_method */
     };
     return need == NEED_NOTHING || (has[role] & 1u << need);
 }
@@ -114,6 +117,15 @@ int roles_check(const struct sched *s, const struct bus_peer *p, enum roles_need
         return err_say(why, -EKEYREVOKED, "%s is no longer a scheduler", p->name);
     return err_say(why, -EPERM, "%s has the role %s; this needs %s", p->name, role_name(role),
                    required_role_name(need));
+}
+
+/* A build of a template also has to find or pull its image. */
+int roles_check_method(enum role role, uint32_t method, struct err *why) {
+    if (role != ROLE_SANDBOXES || method == ORLOP__METHOD__IMAGE_RESOLVE ||
+        method == ORLOP__METHOD__IMAGE_PULL ||
+        protobuf_c_enum_descriptor_get_value(&orlop__sandbox_method__descriptor, (int) method))
+        return 0;
+    return err_say(why, -EPERM, "this token can use only sandboxes and their templates");
 }
 
 bool roles_may_act_as_node(const struct bus_peer *p, const char *node) {

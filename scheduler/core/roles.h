@@ -17,5 +17,7 @@ must_use int roles_find_valid_principal(const struct sched *s, const struct bus_
 bool roles_is_member(const struct sched *s, const struct bus_peer *p);
 /* Whether the peer may act as NODE. */
 bool roles_may_act_as_node(const struct bus_peer *p, const char *node);
+/* -EPERM if ROLE is limited to methods other than METHOD. */
+must_use int roles_check_method(enum role role, uint32_t method, struct err *why);
 
 #endif

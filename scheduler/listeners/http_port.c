@@ -120,6 +120,7 @@ static void on_worker_request(void *ctx, struct bus_conn *c, struct bus_stream *
     if (!has_token && method != ORLOP__METHOD__TOKEN_SHOW &&
         method != ORLOP__METHOD__TOKEN_EXCHANGE && method != ORLOP__METHOD__TOKEN_END &&
         method != ORLOP__SANDBOX_METHOD__SANDBOX_OPEN &&
+        method != ORLOP__SANDBOX_METHOD__SANDBOX_BUILD_UPLOAD &&
         method != ORLOP__SOURCE_METHOD__SOURCE_HOOK)
         bus_fail(stream, -ENOKEY, "an API token is required");
     else if (has_token && track_stream_token(p, stream, body, len) < 0)
@@ -137,11 +138,20 @@ static void on_webhook_worker_request(void *ctx, struct bus_conn *c, struct bus_
         bus_fail(stream, -EPERM, "this port receives only webhooks");
 }
 
+static void on_guest_worker_request(void *ctx, struct bus_conn *c, struct bus_stream *stream,
+                                    uint32_t method, const uint8_t *body, size_t len) {
+    if (method == ORLOP__SANDBOX_METHOD__SANDBOX_OPEN)
+        on_worker_request(ctx, c, stream, method, body, len);
+    else
+        bus_fail(stream, -EPERM, "this port serves only the ports of sandboxes");
+}
+
 /* Takes ownership of LISTENER. If it is NULL, connections arrive through http_worker_connect. */
 static int open_worker(struct http_port *p, enum http_worker_api api, const char *dir,
                        const int *listener, struct http_worker **ret, struct err *err) {
     static const struct bus_conn_ops ops = {.request = on_worker_request};
     static const struct bus_conn_ops webhook_ops = {.request = on_webhook_worker_request};
+    static const struct bus_conn_ops guest_ops = {.request = on_guest_worker_request};
     static const struct bus_peer anonymous = {.uid = (uid_t) -1, .bears = true};
     const struct desk_config c = {.loop = p->sched->loop,
                                   .bus = p->sched->bus,
@@ -149,7 +159,9 @@ static int open_worker(struct http_port *p, enum http_worker_api api, const char
                                   .socket = "clients.sock",
                                   .listener = listener,
                                   .api = api,
-                                  .ops = api == HTTP_WORKER_WEBHOOKS ? &webhook_ops : &ops,
+                                  .ops = api == HTTP_WORKER_WEBHOOKS ? &webhook_ops
+                                         : api == HTTP_WORKER_GUESTS ? &guest_ops
+                                                                     : &ops,
                                   .ctx = p,
                                   .as = &anonymous};
     return http_worker_open(&c, ret, err);
@@ -223,15 +235,19 @@ static void find_published(const struct sched *s, struct http_published *ret) {
 }
 
 static int listen_proxied(struct http_port *p, enum own_route kind, struct err *err) {
-    const bool is_api = kind == OWN_ROUTE_API;
+    static const struct {
+        const char *directory;
+        enum http_worker_api api;
+    } workers[OWN_ROUTES] = {[OWN_ROUTE_API] = {"http-proxied", HTTP_WORKER_PROXIED},
+                             [OWN_ROUTE_WEBHOOKS] = {"http-webhooks", HTTP_WORKER_WEBHOOKS},
+                             [OWN_ROUTE_SANDBOXES] = {"http-guests", HTTP_WORKER_GUESTS}};
     char dir[PATHS_FULL_MAX];
-    paths_run(&p->sched->paths, is_api ? "http-proxied" : "http-webhooks", dir);
+    paths_run(&p->sched->paths, workers[kind].directory, dir);
     const int r = fd_mkdirs(AT_FDCWD, dir, 0700);
     if (r < 0) return err_set(err, r, "cannot create %s", dir);
     const int fd = listen_on_loopback(own_route_port(kind));
     if (fd < 0) return err_set(err, fd, "cannot listen on 127.0.0.1:%u", own_route_port(kind));
-    return open_worker(p, is_api ? HTTP_WORKER_PROXIED : HTTP_WORKER_WEBHOOKS, dir, &fd,
-                       &p->proxied[kind].worker, err);
+    return open_worker(p, workers[kind].api, dir, &fd, &p->proxied[kind].worker, err);
 }
 
 static void sync_proxied_ports(void *ctx) {

@@ -10,6 +10,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "proto/model/standby.h"
 #include "push.h"
 #include "scheduler/core/events.h"
@@ -355,6 +356,19 @@ struct bus_conn *agents_conn(const struct agents *a, const char *node) {
     if (!g || !g->session || g->session->stage != SESSION_SYNCED || !g->session->stream)
         return NULL;
     return bus_stream_conn(g->session->stream);
+}
+
+/* A clone of the machine has its name and its store, but another boot number. */
+struct bus_conn *agents_conn_of_any_session(const struct agents *a, const struct node *n) {
+    struct bus_conn *conn = agents_conn(a, n->name);
+    if (conn) return conn;
+    list_each (it, &a->sessions) {
+        const struct session *s = list_entry(it, struct session, link);
+        if (s->stream && s->hello && str_eq(s->hello->node, n->name) && s->hello->boot == n->boot &&
+            memcmp(s->hello->store.data, n->store, sizeof n->store) == 0)
+            conn = bus_stream_conn(s->stream);
+    }
+    return conn;
 }
 
 const char *agents_own_node(const struct agents *a) {

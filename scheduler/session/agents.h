@@ -63,6 +63,8 @@ const char *agents_own_node(const struct agents *a);
 
 /* Connection of a node in sync, for streams to it; NULL: it has none. */
 struct bus_conn *agents_conn(const struct agents *a, const char *node);
+/* The same on any scheduler, because an agent keeps a session open with each. The node may not be in sync. */
+struct bus_conn *agents_conn_of_any_session(const struct agents *a, const struct node *n);
 /* Whether N has refused connections of TENANT in its latest reporting period. A may be NULL. */
 bool agents_at_connection_limit(const struct agents *a, const struct node *n, const char *tenant);
 /* A port on which T listens only with IPv4, although it has an IPv6 address; 0: none is known. */

@@ -303,9 +303,15 @@ static int check_token(const struct state *s, const Orlop__TokenCreateRequest *r
         (role == ROLE_DEPLOYER && s->rules < RULES_USERS))
         return err_say(why, -EINVAL, "unknown role '%.40s': use node, scheduler, admin or viewer",
                        r->role);
-    if (*r->tenant && role != ROLE_ADMIN && role != ROLE_VIEWER)
+    if (role == ROLE_SANDBOXES &&
+        (kind != ORLOP__TOKEN_KIND__TOKEN_API || s->rules < RULES_SANDBOX_RECIPES))
+        return err_say(
+            why, -EINVAL,
+            "the role sandboxes is only for API tokens, once all schedulers are upgraded");
+    if (*r->tenant && role != ROLE_ADMIN && role != ROLE_VIEWER && role != ROLE_SANDBOXES)
         return err_say(why, -EINVAL, "a tenant's token must have the role admin or viewer");
-    if (kind && role != ROLE_ADMIN && role != ROLE_VIEWER && role != ROLE_DEPLOYER)
+    if (kind && role != ROLE_ADMIN && role != ROLE_VIEWER && role != ROLE_DEPLOYER &&
+        role != ROLE_SANDBOXES)
         return err_say(why, -EINVAL, "an API token must have the role admin or viewer");
     if ((unsigned) kind > ORLOP__TOKEN_KIND__TOKEN_SESSION)
         return err_say(why, -EINVAL, "there is no such kind of token");
@@ -342,9 +348,7 @@ int apply__token_create(struct state *s, const Orlop__TokenCreateRequest *r, str
     t.hash = r->hash;
     t.role = r->role;
     t.tenant = r->tenant;
-    if (*r->tenant) /* a distinct role name, to which older versions grant nothing */
-        t.role = (char *) (uintptr_t) role_name(
-            role_of_name(r->role) == ROLE_ADMIN ? ROLE_TENANT : ROLE_TENANT_VIEWER);
+    if (*r->tenant) t.role = (char *) (uintptr_t) role_name(role_in_tenant(role_of_name(r->role)));
     if (s->rules >= RULES_USERS) {
         t.user = r->user;
         t.creator = r->creator;

@@ -417,6 +417,7 @@ struct state {
     struct backups *backups;                  /* backups.h; NULL: not configured */
     struct links *links;                      /* reach.h; NULL: no link is blocked */
     struct map sandboxes, sandbox_templates;  /* by ID: features/sandboxes */
+    struct sandbox_index *sandbox_index;      /* the same; NULL: there has been no sandbox */
     struct map usage_accounts, usage_cursors; /* features/usage */
     struct map silences;                      /* features/silences */
     struct map variables;                     /* by app: features/variables */

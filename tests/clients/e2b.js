@@ -116,7 +116,8 @@ describe("commands", () => {
     assert.equal(await handle.kill(), true);
     await assert.rejects(handle.wait(), e2b.CommandExitError);
     assert.equal(await box.commands.kill(handle.pid), false);
-    await assert.rejects(box.commands.connect(handle.pid), e2b.NotFoundError);
+    await assert.rejects((await box.commands.connect(handle.pid)).wait(), e2b.CommandExitError);
+    await assert.rejects(box.commands.connect(99999), e2b.NotFoundError);
   });
   it("runs in parallel", async () => {
     const numbers = [...Array(10).keys()].map(String);
@@ -302,9 +303,9 @@ describe("sandboxes", () => {
   it("are rejected with the cause", async () => {
     await assert.rejects(create({}, "nothing"), /nothing/);
     await assert.rejects(create({ apiKey: `e2b_${"0".repeat(64)}` }), e2b.AuthenticationError);
-    await assert.rejects(create({ network: { maskRequestHost: "x" } }), /maskRequestHost/);
+    await assert.rejects(create({ network: { maskRequestHost: "a b" } }), /not a valid host/);
     await assert.rejects(create({ mcp: { server: {} } }), /`mcp`/);
-    await assert.rejects(create({ network: { denyOut: ["192.0.2.1"] } }), /denyOut/);
+    await assert.rejects(create({ network: { denyOut: ["example.org"] } }), /cannot deny/);
     await assert.rejects(create({ network: { allowOut: ["10.0.0.0/8"] } }), /10\.0\.0\.0/);
     await assert.rejects(create({ metadata: { large: "x".repeat(20000) } }), /16 KiB/);
     for (const call of ["connect", "getInfo", "pause", "createSnapshot"]) await assert.rejects(Sandbox[call]("0".repeat(20)), e2b.NotFoundError);

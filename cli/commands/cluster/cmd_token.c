@@ -118,7 +118,8 @@ static int token_create(struct cli *cli, int argc, char **argv) {
         {0, "build", NULL, OPT_FLAG, &builds, "let the deploy token build images, without root"},
         {0, "base-image", "NAME", OPT_LIST, &base_images,
          "a built or imported image that its builds may use (repeatable)"},
-        {0, "api", NULL, OPT_FLAG, &api, "for the HTTP API; its role is viewer (default) or admin"},
+        {0, "api", NULL, OPT_FLAG, &api,
+         "for the HTTP API; its role is viewer (default), admin or sandboxes"},
         {0}};
     int r = args_parse(cli, &create_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);

@@ -94,8 +94,8 @@ static int route_ls(struct cli *cli, int argc, char **argv) {
 struct routing_wish {
     struct route_acme_options acme;
     struct strv nodes, trusted_proxies, proxy_protocol;
-    const char *server, *root, *email, *http, *https; /* NULL: unchanged */
-    const char *api_host, *webhook_host;              /* the same */
+    const char *server, *root, *email, *http, *https;     /* NULL: unchanged */
+    const char *api_host, *webhook_host, *sandbox_domain; /* the same */
 };
 
 static char *copy_or_empty_if_none(struct arena *a, const char *text) {
@@ -134,6 +134,11 @@ static int check_ranges(const char *option, const struct strv *list) {
     return args_error(&route_set_usage, "--%s: %s", option, err.text);
 }
 
+static char *hosts_below(struct arena *a, const char *domain) {
+    auto_free char *hosts = need(mem_printf("%s%s", str_starts(domain, "*.") ? "" : "*.", domain));
+    return need(arena_strdup(a, str_eq(domain, "none") || !*domain ? "" : hosts));
+}
+
 static int apply_routing_options(const struct routing_wish *w, struct arena *a,
                                  Orlop__Routing *to) {
     replace_list_if_given(&w->nodes, &to->nodes, &to->n_nodes);
@@ -150,6 +155,7 @@ static int apply_routing_options(const struct routing_wish *w, struct arena *a,
     if (w->email) to->acme_email = copy_or_empty_if_none(a, w->email);
     if (w->api_host) to->api_host = copy_or_empty_if_none(a, w->api_host);
     if (w->webhook_host) to->webhook_host = copy_or_empty_if_none(a, w->webhook_host);
+    if (w->sandbox_domain) to->sandbox_hosts = hosts_below(a, w->sandbox_domain);
     int r = parse_port_option("http-port", w->http, &to->http_port);
     if (!r) r = parse_port_option("https-port", w->https, &to->https_port);
     return !r && w->root ? read_acme_root_ca(w->root, a, to) : r;
@@ -175,6 +181,7 @@ static void print_routing_settings(const Orlop__RouteListAnswer *m) {
     route_acme_print(r);
     if (*r->api_host) printf("API host: %s\n", render_printable(r->api_host));
     if (*r->webhook_host) printf("webhook host: %s\n", render_printable(r->webhook_host));
+    if (*r->sandbox_hosts) printf("sandbox hosts: %s\n", render_printable(r->sandbox_hosts));
     print_ranges("trusted proxies:", r->trusted_proxies, r->n_trusted_proxies);
     print_ranges("PROXY protocol from:", r->proxy_protocol, r->n_proxy_protocol);
 }
@@ -222,7 +229,7 @@ static int connect_and_update_routing(struct cli *cli, const struct routing_wish
     if (!r && w &&
         length_unless_none(&w->trusted_proxies) + length_unless_none(&w->proxy_protocol) > 0)
         r = client_require_feature(c, GATED_UPSTREAM_PROXIES);
-    if (!r && w && (w->api_host || w->webhook_host))
+    if (!r && w && (w->api_host || w->webhook_host || w->sandbox_domain))
         r = client_require_feature(c, GATED_OWN_ROUTES);
     if (!r) r = show_or_update_routing(c, w, &a);
     return r;
@@ -246,6 +253,8 @@ static int route_set(struct cli *cli, int argc, char **argv) {
          "publish the API, the dashboard and webhooks there, or 'none'"},
         {0, "webhook-host", "HOST", OPT_TEXT, &w.webhook_host,
          "publish only the webhooks of Git sources there, or 'none'"},
+        {0, "sandbox-domain", "DOMAIN", OPT_TEXT, &w.sandbox_domain,
+         "publish only the ports of sandboxes below it, or 'none'"},
         {0, "trusted-proxy", "CIDR", OPT_LIST, &w.trusted_proxies,
          "accept X-Forwarded-For and -Proto from it (repeatable), or 'none'"},
         {0, "proxy-protocol", "CIDR", OPT_LIST, &w.proxy_protocol,
@@ -259,7 +268,7 @@ static int route_set(struct cli *cli, int argc, char **argv) {
     if (!r) r = check_ranges("proxy-protocol", &w.proxy_protocol);
     bool any = w.trusted_proxies.n || w.proxy_protocol.n || route_acme_has_options(&w.acme) ||
                w.nodes.n || w.server || w.root || w.email || w.http || w.https || w.api_host ||
-               w.webhook_host;
+               w.webhook_host || w.sandbox_domain;
     if (!r) r = connect_and_update_routing(cli, any ? &w : NULL);
     strv_fini(&w.nodes);
     strv_fini(&w.trusted_proxies);

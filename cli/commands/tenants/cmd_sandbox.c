@@ -22,8 +22,8 @@ static const struct usage env_usage = {
     .line = "sandbox env [OPTIONS]",
     .summary = "Create an API token, and print the variables that point E2B's SDK at this\n"
                "cluster. With --tenant, the token and its sandboxes belong to that tenant.\n"
-               "Without it, the token is an administrator's.",
-    .examples = "eval \"$(orlop sandbox env)\""};
+               "With --role sandboxes, the token can use nothing but sandboxes.",
+    .examples = "eval \"$(orlop sandbox env --role sandboxes)\""};
 static const struct usage exec_usage = {
     .line = "sandbox exec [OPTIONS] ID COMMAND [ARG...]",
     .summary = "Run a command in a running sandbox, and exit with its exit code. A pause or\n"
@@ -37,7 +37,7 @@ static const struct usage ls_usage = {.line = "sandbox ls [OPTIONS]",
 static const struct usage pause_usage = {
     .line = "sandbox pause [OPTIONS] ID...",
     .summary = "Save the files and memory of sandboxes, and release their CPU and memory. A\n"
-               "paused sandbox does not expire.",
+               "paused sandbox expires only by its tenant's --paused-ttl.",
     .min = 1,
     .max = -1};
 static const struct usage resume_usage = {.line = "sandbox resume [OPTIONS] ID...",
@@ -49,8 +49,9 @@ static const struct usage rm_usage = {.line = "sandbox rm ID...",
                                       .min = 1,
                                       .max = -1};
 
-int sandbox_call(struct client *c, uint32_t method, Orlop__SandboxRequest q, char *id,
-                 struct arena *a, const Orlop__SandboxInfo **ret) {
+/* RET may be NULL. */
+static int sandbox_call(struct client *c, uint32_t method, Orlop__SandboxRequest q, char *id,
+                        struct arena *a, const Orlop__SandboxInfo **ret) {
     void *response = NULL;
     q.id = id;
     int r = client_call_untyped(c, method, &q.base, a, &response);
@@ -108,7 +109,9 @@ static int sandbox_env(struct cli *cli, int argc, char **argv) {
     struct dashboard d;
     auto_args struct args args = {0};
     const struct opt opts[] = {
-        {0, "ttl", "TIME", OPT_SECONDS, &ttl_s, "lifetime of the token (default 24h)"}, {0}};
+        {0, "ttl", "TIME", OPT_SECONDS, &ttl_s, "lifetime of the token (default 24h)"},
+        {0, "role", "ROLE", OPT_TEXT, &options.role, "admin (default) or sandboxes"},
+        {0}};
     int r = args_parse(cli, &env_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     if (cli->tenant && !*cli->tenant) return args_error(&env_usage, "--tenant needs a name");
@@ -127,8 +130,9 @@ static int sandbox_env(struct cli *cli, int argc, char **argv) {
 
 /* --- exec --- */
 
-int sandbox_exec(struct cli *cli, const Orlop__SandboxInfo *m, const char *user, bool no_tty,
-                 char *const *command) {
+/* Runs COMMAND like `orlop exec`, with the environment and directory that the SDK's commands get. USER may be "". */
+static int sandbox_exec(struct cli *cli, const Orlop__SandboxInfo *m, const char *user, bool no_tty,
+                        char *const *command) {
     const char *const words[] = {"exec",
                                  no_tty ? "--no-tty" : "--interactive",
                                  "--project-name",
@@ -189,6 +193,7 @@ static int pause_resume_or_remove_sandbox(void *ctx, struct client *c, char *id,
     const bool removes = action->method == ORLOP__SANDBOX_METHOD__SANDBOX_REMOVE;
     Orlop__SandboxRequest q = ORLOP__SANDBOX_REQUEST__INIT;
     const Orlop__SandboxInfo *m = NULL;
+    char stamp[DURATION_STAMP_MAX];
     q.timeout_ms = (uint64_t) action->timeout_s * 1000;
     q.without_memory = action->without_memory;
     int r = sandbox_call(c, action->method, q, id, a, removes ? NULL : &m);
@@ -196,6 +201,11 @@ static int pause_resume_or_remove_sandbox(void *ctx, struct client *c, char *id,
     if (m && m->was_paused && *m->memory_lost && !q.without_memory)
         fprintf(stderr, "orlop: warning: sandbox %s has its files, but has booted again: %s\n", id,
                 m->memory_lost);
+    if (m && m->was_paused && m->files_lost_since_unix_ms)
+        fprintf(
+            stderr,
+            "orlop: warning: sandbox %s has once lost its disk, and returned to its files of %s\n",
+            id, duration_stamp(m->files_lost_since_unix_ms * 1000000, stamp));
     if (m && !m->was_paused && q.without_memory &&
         action->method == ORLOP__SANDBOX_METHOD__SANDBOX_CONNECT)
         fprintf(stderr, "orlop: warning: sandbox %s was not paused, so it has not booted\n", id);
@@ -229,8 +239,11 @@ static int sandbox_rm(struct cli *cli, int argc, char **argv) {
 
 static json_t *show_time_left(json_t *value, const struct field_of *of) {
     char text[DURATION_TEXT_MAX];
-    const int64_t left_ms = json_integer_value(value) - clock_unix_ms();
-    if (!json_string_length(json_object_get(of->row, "app"))) return need(json_string("never"));
+    const bool is_paused = !json_string_length(json_object_get(of->row, "app"));
+    const int64_t end_ms =
+        json_integer_value(is_paused ? json_object_get(of->row, "expires_unix_ms") : value);
+    const int64_t left_ms = end_ms - clock_unix_ms();
+    if (!end_ms) return need(json_string("never"));
     return need(json_sprintf("in %s", duration_text(left_ms > 0 ? left_ms : 0, text)));
 }
 
@@ -238,17 +251,36 @@ static const struct field fields[] = {{"ID", "id", NULL, COLUMN, NULL},
                                       {"Template", "template", NULL, COLUMN, NULL},
                                       {"State", "state", NULL, COLUMN, NULL},
                                       {"Node", "node", NULL, COLUMN, NULL},
+                                      {"Copies", "copies", NULL, COLUMN, NULL},
                                       {"CreatedAt", "created_unix_ms", rows_age, COLUMN, "CREATED"},
                                       {"Expires", "deadline_unix_ms", show_time_left, COLUMN, NULL},
                                       {"Error", "reason", NULL, COLUMN, NULL},
                                       {0}};
 
+static int request_all_pages(struct client *c, struct arena *a, void **ret) {
+    Orlop__SandboxRequest q = ORLOP__SANDBOX_REQUEST__INIT;
+    Orlop__SandboxPage page = ORLOP__SANDBOX_PAGE__INIT;
+    Orlop__SandboxInfoList *all = *ret = need(arena_alloc(a, sizeof *all)), *part;
+    orlop__sandbox_info_list__init(all);
+    q.page = &page;
+    do {
+        const int r = client_call(c, ORLOP__SANDBOX_METHOD__SANDBOX_LIST, &q, a, &part);
+        if (r) return r;
+        Orlop__SandboxInfo **joined =
+            need(arena_alloc(a, (all->n_sandboxes + part->n_sandboxes + 1) * sizeof *joined));
+        for (size_t i = 0; i < all->n_sandboxes; i++) joined[i] = all->sandboxes[i];
+        for (size_t i = 0; i < part->n_sandboxes; i++)
+            joined[all->n_sandboxes++] = part->sandboxes[i];
+        all->sandboxes = joined;
+        page.after = part->next;
+    } while (*page.after);
+    return 0;
+}
+
 static int sandbox_ls(struct cli *cli, int argc, char **argv) {
-    const Orlop__SandboxRequest q = ORLOP__SANDBOX_REQUEST__INIT;
     const struct list_command list = {.usage = &ls_usage,
-                                      .method = ORLOP__SANDBOX_METHOD__SANDBOX_LIST,
+                                      .fetch = request_all_pages,
                                       .of_tenants = true,
-                                      .request = &q.base,
                                       .fields = fields,
                                       .key = "ID"};
     return list_run(cli, &list, argc, argv);

@@ -9,6 +9,7 @@
 #include "cli/client/state_version.h"
 #include "cli/commands/subcommand.h"
 #include "cli/core/args.h"
+#include "cli/core/duration.h"
 #include "cli/core/quantity.h"
 #include "cli/operations/up/data_loss.h"
 #include "cli/output/inspect_print.h"
@@ -68,8 +69,8 @@ static const struct usage rm_usage = {
 
 struct tenant_options {
     const char *isolation, *cpus, *memory, *disk, *tasks, *volumes, *ports, *requests, *connections,
-        *bandwidth, *disk_rate, *cpuset, *app, *userns, *default_cpus,
-        *default_memory; /* NULL: unchanged */
+        *bandwidth, *disk_rate, *cpuset, *app, *userns, *default_cpus, *sandboxes,
+        *sandbox_templates, *keep_sandboxes, *paused_ttl, *default_memory; /* NULL: unchanged */
     struct strv hosts, egress_rules;
     char egress[EGRESS_POLICY_MAX + 1]; /* the rules, joined; one byte more reveals truncation */
     bool untrusted;
@@ -132,6 +133,28 @@ static int apply_quantities(const struct usage *u, const struct tenant_options *
     return 0;
 }
 
+static bool has_sandbox_options(const struct tenant_options *w) {
+    return w->sandboxes || w->sandbox_templates || w->keep_sandboxes || w->paused_ttl;
+}
+
+static int apply_sandbox_options(const struct usage *u, const struct tenant_options *w,
+                                 Orlop__Tenant *t) {
+    uint32_t seconds = 0;
+    if (w->sandboxes && !t->sandboxes) t->sandboxes = WITHOUT_LIMIT;
+    if (w->sandbox_templates && !t->sandbox_templates) t->sandbox_templates = WITHOUT_LIMIT;
+    if (w->keep_sandboxes) t->keep_sandboxes = str_eq(w->keep_sandboxes, "yes");
+    if (w->keep_sandboxes && !t->keep_sandboxes && !str_eq(w->keep_sandboxes, "no"))
+        return args_error(u, "--keep-sandboxes must be yes or no");
+    if (!w->paused_ttl) return 0;
+
+    if (!str_eq(w->paused_ttl, "never") &&
+        duration_parse_seconds(w->paused_ttl, INT32_MAX, &seconds) < 0)
+        return args_error(u, "--paused-ttl: '%s' is not a time such as 30d, or never",
+                          w->paused_ttl);
+    t->paused_ttl_ms = (uint64_t) seconds * 1000;
+    return 0;
+}
+
 static int apply_options(const struct usage *u, const struct tenant_options *w, Orlop__Tenant *t) {
     const struct {
         const char *option, *text;
@@ -139,6 +162,8 @@ static int apply_options(const struct usage *u, const struct tenant_options *w, 
     } counts[] = {{"tasks", w->tasks, &t->tasks},
                   {"volumes", w->volumes, &t->volumes},
                   {"ports", w->ports, &t->ports},
+                  {"sandboxes", w->sandboxes, &t->sandboxes},
+                  {"sandbox-templates", w->sandbox_templates, &t->sandbox_templates},
                   {"requests", w->requests, &t->requests},
                   {"connections", w->connections, &t->connections}};
     if (w->untrusted) set_untrusted_defaults(t);
@@ -162,7 +187,7 @@ static int apply_options(const struct usage *u, const struct tenant_options *w, 
             return args_error(u, "--%s: '%s' is not a number", counts[i].option, counts[i].text);
     if (w->requests && !t->requests) t->requests = WITHOUT_LIMIT;
     if (w->connections && !t->connections) t->connections = WITHOUT_LIMIT;
-    return 0;
+    return apply_sandbox_options(u, w, t);
 }
 
 static int find_tenant(struct client *c, char *name, struct arena *a, Orlop__TenantInfo **ret) {
@@ -195,6 +220,7 @@ static int check_supported(struct client *c, const struct tenant_options *w) {
     if (!r && w->userns && str_eq(w->userns, "auto")) r = client_require_feature(c, GATED_USERNS);
     if (!r && (w->default_cpus || w->default_memory))
         r = client_require_feature(c, GATED_TENANT_DEFAULTS);
+    if (!r && has_sandbox_options(w)) r = client_require_feature(c, GATED_SANDBOX_OPTIONS);
     return r;
 }
 
@@ -248,7 +274,7 @@ static bool no_options_given(const struct tenant_options *w) {
     return !w->isolation && !w->cpus && !w->memory && !w->disk && !w->tasks && !w->volumes &&
            !w->ports && !w->requests && !w->connections && !w->bandwidth && !w->disk_rate &&
            !w->cpuset && !w->app && !w->hosts.n && !w->egress_rules.n && !w->userns &&
-           !w->default_cpus && !w->default_memory;
+           !w->default_cpus && !w->default_memory && !has_sandbox_options(w);
 }
 
 static int run_create_or_update(struct cli *cli, const struct usage *u, bool create, int argc,
@@ -278,6 +304,14 @@ static int run_create_or_update(struct cli *cli, const struct usage *u, bool cre
         {0, "tasks", "N", OPT_TEXT, &w.tasks, "maximum number of containers"},
         {0, "volumes", "N", OPT_TEXT, &w.volumes, "maximum number of named and anonymous volumes"},
         {0, "ports", "N", OPT_TEXT, &w.ports, "maximum number of published ports"},
+        {0, "sandboxes", "N", OPT_TEXT, &w.sandboxes,
+         "maximum number of sandboxes, with paused ones (default 4096)"},
+        {0, "sandbox-templates", "N", OPT_TEXT, &w.sandbox_templates,
+         "maximum number of their templates and snapshots (default 256)"},
+        {0, "keep-sandboxes", "yes|no", OPT_TEXT, &w.keep_sandboxes,
+         "give paused sandboxes a second copy, and back them up (default no)"},
+        {0, "paused-ttl", "TIME", OPT_TEXT, &w.paused_ttl,
+         "delete sandboxes that are paused this long, also existing ones; or never"},
         {0, "requests", "N", OPT_TEXT, &w.requests,
          "scheduler requests per second (default 100); a write counts as 10"},
         {0, "connections", "N", OPT_TEXT, &w.connections,

@@ -1,19 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
-/* `orlop sandbox template`. A template with a start command is the snapshot of a temporary sandbox. That sandbox and its
- * own template expire if this command is interrupted. */
+/* `orlop sandbox template`. A template with a start command is a build without steps, which the scheduler finishes even if
+ * this command is interrupted. */
+#include <poll.h>
 #include <stdio.h>
 
+#include "cli/client/state_version.h"
 #include "cli/compose/compose.h"
 #include "cli/core/quantity.h"
 #include "cli/operations/up/app_images.h"
+#include "cli/output/render.h"
 #include "proto/base/mem.h"
 #include "proto/model/sandbox.h"
 #include "sandbox_commands.h"
 
-enum { READY_TIMEOUT_S = 300, MARGIN_MS = 30000, SNAPSHOT_MS = 600000 };
+enum { READY_TIMEOUT_S = 300, POLL_MS = 100, FAILURE_LINES = 40 };
 
 static const struct usage create_usage = {
-    .line = "sandbox template create [OPTIONS] NAME",
+    .line = "sandbox template create [OPTIONS] NAME[:TAG]",
     .summary = "Define a template from an image, or replace it. With --start, run that command\n"
                "once, and keep the memory: each sandbox begins with the command running.",
     .examples = "orlop sandbox template create base --image base\n"
@@ -59,45 +62,25 @@ static int resolve_image_digest(struct cli *cli, struct client *c, Orlop__Sandbo
     return r;
 }
 
-static int await_ready(struct cli *cli, const Orlop__SandboxInfo *m,
-                       const struct template_options *o) {
-    static char shell[] = "/bin/sh", option[] = "-c", name[] = "ready";
-    static char script[] =
-        "exec </dev/null; end=$(($(date +%s) + $2)); until out=$(sh -lc \"$1\" 2>&1); do "
-        "[ \"$(date +%s)\" -lt $end ] || { tail -n 20 " SANDBOX_START_LOG "; "
-        "echo \"$out\" | tail -n 20; exit 1; } >&2; sleep 0.2; done";
-    char seconds[16];
-    snprintf(seconds, sizeof seconds, "%u", o->timeout_s);
-    if (sandbox_exec(cli, m, "", true,
-                     (char *[]){shell, option, script, name, o->ready, seconds, NULL}) == 0)
-        return EXIT_OK;
-    return cli_fail(EXIT_FAILED, "the --ready command has not succeeded within %u s", o->timeout_s);
-}
+/* Keeps the last lines in LOG. */
+static int await_build(struct client *c, char *id, struct strv *log) {
+    Orlop__SandboxBuildStatusRequest q = ORLOP__SANDBOX_BUILD_STATUS_REQUEST__INIT;
+    for (q.id = id;;) {
+        SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+        const Orlop__SandboxBuildStatus *m;
+        const int r = client_call(c, ORLOP__SANDBOX_METHOD__SANDBOX_BUILD_STATUS, &q, &a, &m);
+        if (r || str_eq(m->state, "ready")) return r;
+        for (size_t i = 0; i < m->n_lines; i++, q.first_line++)
+            ensure(strv_add(log, m->lines[i]->text) == 0);
+        if (m->n_lines) continue;
 
-static int snapshot_when_ready(struct cli *cli, struct client *c, char *template, char *name,
-                               const struct template_options *o, struct arena *a) {
-    Orlop__SandboxCreateRequest create = ORLOP__SANDBOX_CREATE_REQUEST__INIT;
-    Orlop__SandboxSnapshotRequest snapshot = ORLOP__SANDBOX_SNAPSHOT_REQUEST__INIT;
-    Orlop__SandboxRequest extension = ORLOP__SANDBOX_REQUEST__INIT;
-    const Orlop__SandboxInfo *extended;
-    Orlop__SandboxTemplateInfo *saved;
-    Orlop__SandboxInfo *made;
-    create.template_ = template;
-    create.timeout_ms = (uint64_t) o->timeout_s * 1000 + MARGIN_MS;
-    int r = client_call_write(c, ORLOP__SANDBOX_METHOD__SANDBOX_CREATE, &create, a, &made);
-    if (r) return r;
-    snapshot.id = made->id;
-    snapshot.name = name;
-    r = await_ready(cli, made, o);
-    extension.timeout_ms = SNAPSHOT_MS;
-    if (!r)
-        r = sandbox_call(c, ORLOP__SANDBOX_METHOD__SANDBOX_TIMEOUT, extension, snapshot.id, a,
-                         &extended);
-    if (!r) r = client_call_write(c, ORLOP__SANDBOX_METHOD__SANDBOX_SNAPSHOT, &snapshot, a, &saved);
-    int removed =
-        sandbox_call(c, ORLOP__SANDBOX_METHOD__SANDBOX_REMOVE,
-                     (Orlop__SandboxRequest) ORLOP__SANDBOX_REQUEST__INIT, snapshot.id, a, NULL);
-    return r ? r : removed;
+        if (*m->error) {
+            for (size_t i = log->n > FAILURE_LINES ? log->n - FAILURE_LINES : 0; i < log->n; i++)
+                fprintf(stderr, "%s\n", render_printable(log->v[i]));
+            return cli_fail(EXIT_FAILED, "%s", m->error);
+        }
+        (void) poll(NULL, 0, POLL_MS);
+    }
 }
 
 static int remove_template(struct client *c, char *name, struct arena *a) {
@@ -107,21 +90,46 @@ static int remove_template(struct client *c, char *name, struct arena *a) {
     return client_call(c, ORLOP__SANDBOX_METHOD__SANDBOX_TEMPLATE_REMOVE, &q, a, &nothing);
 }
 
+static int build_warm_template(struct client *c, Orlop__SandboxTemplateRequest *q,
+                               const struct template_options *o, struct arena *a) {
+    static char none[] = "";
+    Orlop__SandboxBuildRequest build = ORLOP__SANDBOX_BUILD_REQUEST__INIT;
+    Orlop__SandboxTemplateRequest removal = ORLOP__SANDBOX_TEMPLATE_REQUEST__INIT;
+    auto_strv struct strv log = {0};
+    Orlop__SandboxTemplateInfo *made;
+    Orlop__Empty *nothing;
+    build.image = q->image;
+    build.image_digest = q->image_digest;
+    build.start = q->start;
+    build.ready = o->ready;
+    build.ready_timeout_ms = (uint64_t) o->timeout_s * 1000;
+    q->image = q->image_digest = q->start = none;
+    q->for_build = true;
+    int r = client_call_write(c, ORLOP__SANDBOX_METHOD__SANDBOX_TEMPLATE_CREATE, q, a, &made);
+    if (r) return r;
+
+    build.id = removal.name = made->id;
+    r = client_call(c, ORLOP__SANDBOX_METHOD__SANDBOX_BUILD_START, &build, a, &nothing);
+    if (!r) r = await_build(c, made->id, &log);
+    if (r == EXIT_FAILED || r == EXIT_USAGE) /* it would expire too, but counts until then */
+        (void) !client_try(c, ORLOP__SANDBOX_METHOD__SANDBOX_TEMPLATE_REMOVE, &removal, a, &nothing,
+                           &(struct err){0});
+    return r;
+}
+
 static int create_template(struct cli *cli, Orlop__SandboxTemplateRequest *q, char *name,
                            const struct template_options *o) {
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__SandboxTemplateInfo *made;
-    q->temporary = *q->start != 0;
-    if (!q->temporary) q->name = name;
+    q->name = name;
     int r = client_open(cli, &c);
+    if (!r && (*q->start || q->share_memory)) r = client_require_feature(c, GATED_SANDBOX_OPTIONS);
     if (!r) r = resolve_image_digest(cli, c, q, &a);
-    if (!r) r = client_call_write(c, ORLOP__SANDBOX_METHOD__SANDBOX_TEMPLATE_CREATE, q, &a, &made);
-    if (r || !q->temporary) return r;
-    char *id = made->id;
-    r = snapshot_when_ready(cli, c, id, name, o, &a);
-    int removed = remove_template(c, id, &a);
-    return r ? r : removed;
+    if (r) return r;
+    return *q->start
+               ? build_warm_template(c, q, o, &a)
+               : client_call_write(c, ORLOP__SANDBOX_METHOD__SANDBOX_TEMPLATE_CREATE, q, &a, &made);
 }
 
 static int parse_resource_options(const struct template_options *o,
@@ -140,6 +148,7 @@ static int template_create(struct cli *cli, int argc, char **argv) {
     Orlop__SandboxTemplateRequest q = ORLOP__SANDBOX_TEMPLATE_REQUEST__INIT;
     struct template_options o = {.timeout_s = READY_TIMEOUT_S};
     auto_args struct args args = {0};
+    bool shares = false;
     const struct opt opts[] = {
         {0, "image", "IMAGE", OPT_TEXT, &q.image,
          "the image (required); the SDK needs /bin/bash in it"},
@@ -153,6 +162,8 @@ static int template_create(struct cli *cli, int argc, char **argv) {
         {0, "ready", "COMMAND", OPT_TEXT, &o.ready,
          "with --start: succeeds once the memory should be kept"},
         {0, "timeout", "TIME", OPT_SECONDS, &o.timeout_s, "how long to wait for that (default 5m)"},
+        {0, "share-memory", NULL, OPT_FLAG, &shares,
+         "let its sandboxes and their forks share unchanged memory"},
         {0}};
     int r = args_parse(cli, &create_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
@@ -160,6 +171,7 @@ static int template_create(struct cli *cli, int argc, char **argv) {
         return args_error(&create_usage, "a name and --image are required");
     if (!*q.start != str_empty(o.ready))
         return args_error(&create_usage, "--start and --ready need each other");
+    q.share_memory = shares;
     r = parse_resource_options(&o, &q);
     if (!r) r = create_template(cli, &q, args.operands[0], &o);
     if (!r) puts(args.operands[0]);
@@ -177,7 +189,25 @@ static json_t *show_cpus(json_t *value, const struct field_of *of) {
     return need(json_sprintf("%g", (double) json_integer_value(value) / 1000));
 }
 
+static json_t *show_tags(json_t *value, const struct field_of *of) {
+    struct buf text;
+    (void) of;
+    buf_init(&text, SIZE_MAX / 2);
+    for (size_t i = 0; i < json_array_size(value); i++)
+        buf_printf(&text, "%s%s", i ? "," : "", json_string_value(json_array_get(value, i)));
+    json_t *joined = need(json_string(buf_str(&text)));
+    buf_fini(&text);
+    return joined;
+}
+
+static json_t *show_error(json_t *value, const struct field_of *of) {
+    const json_t *warm_error = json_object_get(of->row, "warm_error");
+    if (json_string_length(value) || !json_string_length(warm_error)) return json_incref(value);
+    return need(json_sprintf("cannot warm it: %s", json_string_value(warm_error)));
+}
+
 static const struct field fields[] = {{"Name", "name", show_name, COLUMN, NULL},
+                                      {"Tags", "tags", show_tags, COLUMN, NULL},
                                       {"ID", "id", NULL, COLUMN_NONE, NULL},
                                       {"Image", "image", NULL, COLUMN, NULL},
                                       {"CPUs", "cpu_millis", show_cpus, COLUMN, "CPUS"},
@@ -185,9 +215,11 @@ static const struct field fields[] = {{"Name", "name", show_name, COLUMN, NULL},
                                       {"Disk", "disk_bytes", rows_bytes, COLUMN, NULL},
                                       {"Kernel", "kernel", NULL, COLUMN_NONE, NULL},
                                       {"Start", "start", NULL, COLUMN_NONE, NULL},
+                                      {"Ready", "ready", NULL, COLUMN_NONE, NULL},
+                                      {"Starts", "memory", NULL, COLUMN, NULL},
                                       {"Source", "source", NULL, COLUMN, "SNAPSHOT OF"},
                                       {"CreatedAt", "created_unix_ms", rows_age, COLUMN, "CREATED"},
-                                      {"Error", "reason", NULL, COLUMN, NULL},
+                                      {"Error", "reason", show_error, COLUMN, NULL},
                                       {0}};
 
 static int template_ls(struct cli *cli, int argc, char **argv) {

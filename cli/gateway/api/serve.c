@@ -87,6 +87,10 @@ void serve_init_and_preload(int listener, const struct http_ops *ops) {
     zone_file_preload_all();
 }
 
+bool serve_is_secure(void) {
+    return secure;
+}
+
 /* --- routing ---------------------------------------------------------------------------------- */
 
 static bool matches_path(const struct api_call *call, const char *path) {
@@ -189,7 +193,8 @@ static void call_handler(struct call *c) {
 
 static void on_token_verified(struct call *c) {
     const Orlop__TokenInfo *who = ((struct admission *) c->data)->who;
-    bool admin = role_of_name(who->role) == ROLE_ADMIN;
+    const enum role role = role_of_name(who->role);
+    bool admin = role == ROLE_ADMIN || (role == ROLE_SANDBOXES && !*who->tenant);
     unsigned max_connections = admin          ? HTTP_CONNECTIONS_MAX
                                : *who->tenant ? SERVE_OF_TENANT
                                               : SERVE_OF_VIEWERS;
@@ -259,6 +264,8 @@ static void route_request(struct call *c) {
     if (e2b) c->refuse = e2b_refuse;
     if (e2b_is_guest_call(r)) {
         e2b_relay(c); /* its credentials are in the request, so no origin can misuse any */
+    } else if (e2b_is_archive_upload(r)) {
+        e2b_upload_archive(c);
     } else if (is_webhook(r)) {
         source_hook_forward(c); /* a webhook also carries its own credentials */
     } else if (!secure && !http_auth_is_loopback(h.host)) {
@@ -303,10 +310,23 @@ static void on_webhook_request(void *ctx, struct http_request *http) {
     call_begin(o, http, "", route_webhook_request);
 }
 
+static void route_guest_request(struct call *c) {
+    if (e2b_is_guest_call(c->http))
+        e2b_relay(c);
+    else
+        e2b_respond_error(c, 404, "no such sandbox");
+}
+
+static void on_guest_request(void *ctx, struct http_request *http) {
+    struct orlop *o = ctx;
+    o->refuse = e2b_refuse;
+    call_begin(o, http, "", route_guest_request);
+}
+
 static bool is_upload(const struct http_request *r) {
     struct endpoint e;
     const struct api_call *what = find_call(http_path(r), &e);
-    return e2b_is_guest_call(r) ||
+    return e2b_is_guest_call(r) || e2b_is_archive_upload(r) ||
            (what && what->flow == FLOW_UPLOAD && str_eq(http_method(r), "POST"));
 }
 
@@ -340,3 +360,10 @@ const struct http_ops serve_webhook_ops = {.request = on_webhook_request,
                                            .strangers = true,
                                            .proxied = true,
                                            .complain = reply_format_error};
+
+const struct http_ops serve_guest_ops = {.request = on_guest_request,
+                                         .streams = e2b_is_guest_call,
+                                         .headers = security_headers,
+                                         .strangers = true,
+                                         .proxied = true,
+                                         .complain = reply_format_error};

@@ -13,6 +13,7 @@
 #include "proto/identity/role.h"
 #include "proto/identity/token.h"
 #include "proto/model/tenant.h"
+#include "scheduler/features/sandboxes/run.h"
 
 enum { VALUE_MAX = 100, ITEMS_MAX = 4 };
 
@@ -125,7 +126,7 @@ static void put_fields(struct writer *w, const ProtobufCMessage *m, bool lists) 
 /* With a tenant, the requested role is the one within that tenant. */
 static void put_token_request_fields(struct writer *w, const Orlop__TokenCreateRequest *r) {
     char id[TOKEN_ID_MAX];
-    enum role granted = role_of_name(r->role) == ROLE_ADMIN ? ROLE_TENANT : ROLE_TENANT_VIEWER;
+    enum role granted = role_in_tenant(role_of_name(r->role));
     put_field(w, "role", *r->tenant ? role_name(granted) : r->role);
     put_enum(w, protobuf_c_message_descriptor_get_field_by_name(r->base.descriptor, "kind"),
              (int) r->kind);
@@ -135,12 +136,23 @@ static void put_token_request_fields(struct writer *w, const Orlop__TokenCreateR
     if (r->hash.len == TOKEN_HASH_LEN) put_field(w, "id", token_id(r->hash.data, id));
 }
 
+/* The whole ID of a sandbox opens its ports. A request without an ID of its own gets a random one later. */
+static void put_sandbox_creation_fields(struct writer *w, const Orlop__SandboxCreateRequest *r) {
+    char id[SANDBOX_ID_LEN + 1] = "";
+    if (r->request && r->request->client.len) run_make_id(r->request, id);
+    id[SANDBOX_SHORT_ID_LEN] = '\0';
+    put_field(w, "id", id);
+    put_field(w, "template", r->template_);
+}
+
 /* Lists come last, so that a long one cannot push the other fields out. */
 static void put_message(struct writer *w, const ProtobufCMessage *m) {
     if (m && m->descriptor == &orlop__app__descriptor) {
         put_string(w, "app", ((const Orlop__App *) (const void *) m)->name);
     } else if (m && m->descriptor == &orlop__token_create_request__descriptor) {
         put_token_request_fields(w, (const void *) m);
+    } else if (m && m->descriptor == &orlop__sandbox_create_request__descriptor) {
+        put_sandbox_creation_fields(w, (const void *) m);
     } else if (m && m->descriptor == &orlop__build_node__descriptor) {
         put_string(w, "node", ((const Orlop__BuildNode *) (const void *) m)->name);
     } else if (m) {

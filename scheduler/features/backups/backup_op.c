@@ -263,6 +263,14 @@ static bool is_valid_app(const Orlop__BackupApp *app) {
     return ok;
 }
 
+static bool is_valid_batch(const Orlop__BackupApp *batch) {
+    const Orlop__BackupUpload *u = batch->n_uploads == 1 ? batch->uploads[0] : NULL;
+    bool ok =
+        batch->status && u && u->n_parts == batch->n_sandbox_snaps && u->n_names == u->n_parts;
+    for (size_t i = 0; ok && i < u->n_parts; i++) ok = u->parts[i]->place;
+    return ok;
+}
+
 static int parse_catalog(struct operation *op) {
     struct backup_op *b = backup_of(op);
     auto_free char *data = NULL;
@@ -278,6 +286,7 @@ static int parse_catalog(struct operation *op) {
     bool ok = c && c->info && b->response->n_backups == 1 &&
               b->response->backups[0]->number == c->info->number;
     for (size_t i = 0; ok && i < c->n_apps; i++) ok = is_valid_app(c->apps[i]);
+    for (size_t i = 0; ok && i < c->n_sandbox_disks; i++) ok = is_valid_batch(c->sandbox_disks[i]);
     if (!ok) return err_say(&op->err, -EBADMSG, "the backup's catalog is damaged");
     b->catalog = c;
     b->catalog_response = b->response;

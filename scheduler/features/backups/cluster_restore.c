@@ -3,6 +3,7 @@
  *
  *   read the catalog -> plan -> test the data -> load the images -> replace the state
  *     -> for each app: fetch a snapshot -> roll back to it -> delete it -> let the app start
+ *     -> download the disks of sandboxes
  *
  * From the second line on, the replicated state decides each step, so any leader can continue. An app
  * that fails keeps waiting, and does not hold up the others. A dry run ends after the test. */
@@ -13,7 +14,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
-#include "restore_test.h"
+#include "restore_sandboxes.h"
 #include "scheduler/cluster/cluster.h"
 #include "scheduler/features/snapshots/replaced.h"
 #include "scheduler/features/snapshots/state/apply_snap.h"
@@ -28,7 +29,7 @@ enum { RESTORE_DOUBLINGS_MAX = 5 }; /* of the delay, since a retry may download 
 enum { RESTORE_LIST_MS = 60000, RESTORE_LIST_BYTES = 32 << 20 }; /* for a node's volumes */
 
 struct cluster_restore {
-    struct restore_test_op base;
+    struct restore_sandboxes_op sandboxes;
     struct restore_plan plan;
     uint64_t incarnation; /* the lowest that the restored state can have */
     size_t n_visited;     /* of the catalog's apps */
@@ -50,7 +51,7 @@ struct cluster_restore {
 static op_step restore_next_app, restore_app;
 
 static struct cluster_restore *restore_of(struct operation *op) {
-    return container_of(op, struct cluster_restore, base.fetch.op.base);
+    return container_of(op, struct cluster_restore, sandboxes.base.fetch.op.base);
 }
 
 /* --- apps ------------------------------------------------------------------------------------ */
@@ -212,7 +213,7 @@ static int begin_rollback(struct operation *op, const Orlop__Snap *snap) {
 
 static int record_app_restored(struct operation *op) {
     Orlop__BackupChange change = ORLOP__BACKUP_CHANGE__INIT;
-    change.restored_app = restore_of(op)->base.fetch.app->status->app;
+    change.restored_app = restore_of(op)->sandboxes.base.fetch.app->status->app;
     op_progress(op, "%s: restored", change.restored_app);
     return op_propose_backup_change(op, &change, restore_next_app);
 }
@@ -228,9 +229,9 @@ static int remove_fetched_snapshot(struct operation *op, const Orlop__Snap *snap
 
 static int fetch_current_app(struct operation *op) {
     struct cluster_restore *x = restore_of(op);
-    x->fetched = x->base.fetch.single_use = true;
+    x->fetched = x->sandboxes.base.fetch.single_use = true;
     x->swap_id = 0;
-    return fetch_app_as_snapshot(&x->base.fetch, x->snapshot, restore_app);
+    return fetch_app_as_snapshot(&x->sandboxes.base.fetch, x->snapshot, restore_app);
 }
 
 static int refetch_or_fail_rollback(struct operation *op) {
@@ -242,12 +243,12 @@ static int refetch_or_fail_rollback(struct operation *op) {
 static int restore_app(struct operation *op) {
     struct cluster_restore *x = restore_of(op);
     const struct state *s = &op->sched->state;
-    const char *app = x->base.fetch.app->status->app;
+    const char *app = x->sandboxes.base.fetch.app->status->app;
     char key[TENANT_FULL_MAX];
     const Orlop__Snap *snap = snaps_find(s, tenant_beside(app, x->snapshot, key));
     const Orlop__Swap *w = snaps_find_app_swap(s, app);
     if (!backups_is_restoring(s, app)) return restore_next_app(op);
-    if (omits_bind_mounts(w, x->base.fetch.app))
+    if (omits_bind_mounts(w, x->sandboxes.base.fetch.app))
         return err_say(&op->err, -ENODATA,
                        "its restore omits its bind mounts: undo it, and repeat it with them");
     if (rollback_has_written_data(s, app))
@@ -268,25 +269,29 @@ static int restore_app(struct operation *op) {
 
 static int record_failure_and_continue(struct operation *op) {
     struct cluster_restore *x = restore_of(op);
-    const char *app = x->base.fetch.app->status->app;
+    const char *app = x->sandboxes.base.fetch.app->status->app;
     op_release_snapshot_gc(op);
     op_progress(op, "%s: failed: %s", app, op->err.text);
     if (!x->failure.code) err_say(&x->failure, -EIO, "%s is not restored: %s", app, op->err.text);
     return restore_next_app(op);
 }
 
+static int report_failures(struct operation *op) {
+    const struct cluster_restore *x = restore_of(op);
+    op->err = x->failure.code ? x->failure : x->sandboxes.failure;
+    return op->err.code ? op->err.code : OP_DONE;
+}
+
 static int restore_next_app(struct operation *op) {
     struct backup_op *b = backup_of(op);
     struct cluster_restore *x = restore_of(op);
     sched_replan_all_apps(op->sched); /* starts the app that was just released */
-    if (x->n_visited == b->catalog->n_apps) {
-        op->on_error = NULL;
-        op->err = x->failure;
-        return op->err.code ? op->err.code : OP_DONE;
-    }
-    x->base.fetch.app = b->catalog->apps[x->n_visited++];
-    x->snapshot = backup_printf(&op->arena, "%s-restore-%" PRIu64,
-                                tenant_bare(x->base.fetch.app->status->app), b->info.number);
+    if (x->n_visited == b->catalog->n_apps)
+        return restore_sandboxes_run(&x->sandboxes, report_failures);
+    x->sandboxes.base.fetch.app = b->catalog->apps[x->n_visited++];
+    x->snapshot =
+        backup_printf(&op->arena, "%s-restore-%" PRIu64,
+                      tenant_bare(x->sandboxes.base.fetch.app->status->app), b->info.number);
     x->swap_id = 0;
     x->quota_polls = 0;
     x->fetched = false;
@@ -397,12 +402,12 @@ static int plan_with_node_key(struct operation *op) {
 static int test_planned_restore(struct operation *op, op_step *next) {
     struct cluster_restore *x = restore_of(op);
     const Orlop__BackupRestoreRequest *q = backup_of(op)->input;
-    x->base.test = (struct restore_test){.nodes = x->plan.plan.nodes,
-                                         .n_nodes = x->plan.plan.n_nodes,
-                                         .over_quota = x->plan.over_quota,
-                                         .overwrites = q->force,
-                                         .frees_space = q->force};
-    return restore_test_run(&x->base, next);
+    x->sandboxes.base.test = (struct restore_test){.nodes = x->plan.plan.nodes,
+                                                   .n_nodes = x->plan.plan.n_nodes,
+                                                   .over_quota = x->plan.over_quota,
+                                                   .overwrites = q->force,
+                                                   .frees_space = q->force};
+    return restore_test_run(&x->sandboxes.base, next);
 }
 
 /* Existing apps must not be given up for a backup that cannot be read. An empty cluster has nothing to
@@ -468,6 +473,7 @@ static int start_restore(struct operation *op) {
 
 static void finish_restore(struct operation *op) {
     struct backups_leader *leader = backups_leader(op->sched);
+    strv_fini(&restore_of(op)->sandboxes.failed);
     if (!op->detached) return;
     if (!leader->restore_error.code || op->client)
         leader->restore_doublings = 0;
@@ -582,12 +588,12 @@ static int test_resumed_restore(struct operation *op) {
         state && state->recovery ? arena_copy(&op->arena, &state->recovery->base) : NULL;
     if (!m) return err_say(&op->err, -EBUSY, "the backup settings have changed; retry");
     use_node_key_of(op, state->settings->repository);
-    x->base.test = (struct restore_test){.nodes = m->nodes,
-                                         .n_nodes = m->n_nodes,
-                                         .resumed = true,
-                                         .overwrites = may_overwrite(op),
-                                         .frees_space = may_overwrite(op)};
-    return restore_test_run(&x->base, report_dry_run_passed);
+    x->sandboxes.base.test = (struct restore_test){.nodes = m->nodes,
+                                                   .n_nodes = m->n_nodes,
+                                                   .resumed = true,
+                                                   .overwrites = may_overwrite(op),
+                                                   .frees_space = may_overwrite(op)};
+    return restore_test_run(&x->sandboxes.base, report_dry_run_passed);
 }
 
 static int test_new_or_resumed_restore(struct operation *op) {

@@ -11,7 +11,7 @@ static struct restore_test *test_of(struct operation *op) {
 }
 
 static const Orlop__BackupApp *current_app(struct operation *op) {
-    return backup_of(op)->catalog->apps[test_of(op)->app];
+    return backup_catalog_app_or_batch(backup_of(op)->catalog, test_of(op)->app);
 }
 
 static const char *destination_of(const struct restore_test *t, const Orlop__BackupUpload *u) {
@@ -28,7 +28,7 @@ static uint64_t bytes_restored_earlier(struct operation *op, const char *node) {
     const struct restore_test *t = test_of(op);
     uint64_t bytes = 0;
     for (size_t i = 0; i <= t->app; i++) {
-        const Orlop__BackupApp *app = backup_of(op)->catalog->apps[i];
+        const Orlop__BackupApp *app = backup_catalog_app_or_batch(backup_of(op)->catalog, i);
         const size_t n_uploads = i < t->app ? app->n_uploads : t->upload;
         for (size_t k = 0; is_app_tested(op, app) && k < n_uploads; k++) {
             const Orlop__BackupUpload *u = app->uploads[k];
@@ -116,6 +116,8 @@ static int on_download_failed(struct operation *op) {
 
 static int check_quota(struct operation *op) {
     const struct restore_test *t = test_of(op);
+    if (t->app >= backup_of(op)->catalog->n_apps)
+        return 0; /* sandbox disks need no quota to return */
     if (t->resumed) return restore_plan_check_quota(&op->sched->state, current_app(op), &op->err);
     op->err = t->over_quota[t->app];
     return op->err.code;
@@ -125,7 +127,7 @@ static int test_current_upload(struct operation *op) {
     struct backup_op *b = backup_of(op);
     const struct restore_test *t = test_of(op);
     op_release_snapshot_gc(op);
-    if (t->app == b->catalog->n_apps) return test_images(op);
+    if (t->app == backup_catalog_count_all(b->catalog)) return test_images(op);
     const Orlop__BackupApp *app = current_app(op);
     if (!is_app_tested(op, app)) return test_next_app(op);
 

@@ -2,7 +2,7 @@
 /* Takes one backup:
  *
  *   log the attempt -> check the owner -> [remove stale locks] -> for each app: capture, upload
- *     -> collect images -> verify -> check the owner, upload the catalog -> log the success -> expire -> log the end
+ *     -> upload the disks of sandboxes -> collect images -> verify -> check the owner, upload the catalog -> log the success -> expire -> log the end
  *
  * If an app, node or image fails, the rest is still saved, and the backup is marked incomplete. The
  * catalog then refers to the missing data in the previous backup (state/contents.h). A failed
@@ -19,6 +19,7 @@
 #include "restore_room.h"
 #include "scheduler/features/snapshots/snap_capture.h"
 #include "state/contents.h"
+#include "state/sandbox_disks.h"
 
 enum { RUN_BUSY_TRIES = 15, RUN_BUSY_MS = 2000, RUN_CHANGED_TRIES = 4 };
 
@@ -34,6 +35,7 @@ struct backup_run {
     struct err failure;                        /* the first failure */
     uint64_t added_bytes;
     bool needs_previous, has_previous, verify_started, verified;
+    struct sandbox_disks disks;
 
     /* The current app or image */
     Orlop__BackupApp *app;
@@ -130,6 +132,7 @@ static int catalog_saved(struct operation *op) {
     m->n_apps = 0;
     for (size_t i = 0; i < x->catalog.n_apps; i++)
         PB_LIST_ADD(&op->arena, m, apps, x->catalog.apps[i]->status);
+    sandbox_disks_add_statuses(&x->disks, m);
     if (x->info.complete) {
         m->success = x->info.number;
         m->success_unix_ms = x->info.time_unix_ms;
@@ -400,13 +403,87 @@ static int on_previous_catalog_error(struct operation *op) {
 }
 
 /* Ignores a previous catalog from another cluster, unless this cluster was restored from that backup. */
-static int on_previous_catalog_read(struct operation *op) {
+static void drop_foreign_catalog(struct operation *op) {
     struct backup_op *b = backup_of(op);
     const Orlop__BackupState *state = backups_get(&op->sched->state);
     bool restored = state && state->recovery && state->recovery->backup == b->info.number;
     if (!restored && !str_eq(b->info.owner, b->cluster_id)) b->catalog = NULL;
+}
+
+static int on_previous_catalog_read(struct operation *op) {
+    drop_foreign_catalog(op);
     return run_next_backup_step(op);
 }
+
+/* --- the disks of sandboxes ------------------------------------------------------------------- */
+
+static op_step upload_next_batch;
+
+static int batch_uploaded(struct operation *op) {
+    struct backup_run *x = run_of(op);
+    x->app->uploads[0]->restic_id = backup_of(op)->response->restic_id;
+    x->added_bytes += backup_of(op)->response->bytes;
+    sandbox_disks_end_batch(&x->disks, x->app, true);
+    return upload_next_batch(op);
+}
+
+static int upload_batch(struct operation *op) {
+    struct backup_op *b = backup_of(op);
+    struct backup_run *x = run_of(op);
+    const Orlop__BackupUpload *u = b->request.upload = x->app->uploads[0];
+    b->request.app = x->app->status->app;
+    b->request.parent = find_parent(x, u->node);
+    b->info = x->info;
+    op_progress(op, "%s: backing up disks (%zu) from %s", b->request.app, u->n_parts, u->node);
+    return op_call_backup_step(op, u->node, NODE_STEP(UPLOAD), batch_uploaded);
+}
+
+static int retry_or_skip_failed_batch(struct operation *op) {
+    struct backup_run *x = run_of(op);
+    op->on_error = retry_or_skip_failed_batch;
+    if (should_retry(x)) return op_delay(op, RUN_BUSY_MS, upload_batch);
+    note_failure(x, x->app->status->app);
+    sandbox_disks_end_batch(&x->disks, x->app, false);
+    return op_delay(op, 0, upload_next_batch);
+}
+
+static int upload_next_batch(struct operation *op) {
+    struct backup_run *x = run_of(op);
+    op_release_snapshot_gc(op);
+    x->tries = 0;
+    if (!(x->app = sandbox_disks_next_batch(&x->disks, sched_now_ms(op->sched)))) {
+        if (sandbox_disks_finish(&x->disks, x->op.catalog, &op->err) < 0)
+            note_failure(x, "sandboxes");
+        op->err = (struct err){0};
+        return op_delay(op, 0, run_next_backup_step);
+    }
+
+    op->on_error = retry_or_skip_failed_batch;
+    const int r = op_hold_snapshot_gc(op, x->app->uploads[0]->node, x->app->status->app);
+    return r < 0 ? r : upload_batch(op);
+}
+
+static int reuse_previous_batches(struct operation *op) {
+    struct backup_run *x = run_of(op);
+    x->has_previous = true;
+    drop_foreign_catalog(op);
+    if (x->op.catalog)
+        sandbox_disks_reuse(&x->disks, x->op.catalog, x->op.catalog_response->data,
+                            sched_now_ms(op->sched));
+    return upload_next_batch(op);
+}
+
+/* Without the previous catalog, all disks are uploaded. */
+static int save_sandbox_disks(struct operation *op) {
+    struct backup_run *x = run_of(op);
+    x->disks = (struct sandbox_disks){
+        .arena = &op->arena, .state = &op->sched->state, .catalog = &x->catalog};
+    if (!sandbox_disks_begin(&x->disks, sched_now_ms(op->sched))) return run_next_backup_step(op);
+    op->on_error = upload_next_batch;
+    return op_read_catalog(op, 0, reuse_previous_batches);
+}
+
+/* --- the order of the steps ------------------------------------------------------------------- */
 
 static int verification_failed(struct operation *op) {
     run_of(op)->failure.code = 0; /* this concerns all apps, so it replaces the failure of one */
@@ -422,6 +499,7 @@ static int verification_passed(struct operation *op) {
 
 static int verify_repository(struct operation *op) {
     uint64_t passed = backup_of(op)->request.checks_passed = run_of(op)->record->checks_passed;
+    backup_of(op)->info = run_of(op)->info;
     run_of(op)->verify_started = true;
     op->on_error = verification_failed;
     op_progress(op, "verifying the repository, and reading part %" PRIu64 " of %d of its data",
@@ -444,6 +522,7 @@ static int run_next_backup_step(struct operation *op) {
         x->app->status->app = name;
         return capture_app(op);
     }
+    if (!x->disks.arena) return save_sandbox_disks(op);
     if (select_next_image(x)) return copy_image_to_leader(op);
     if (!x->verify_started) return verify_repository(op);
     if (!x->needs_previous || x->has_previous) return save_catalog(op);
@@ -501,6 +580,7 @@ static void finish_run(struct operation *op) {
     release_current_app_snapshot(x);
     data_list_fini(&x->data);
     map_fini(&x->visited);
+    sandbox_disks_fini(&x->disks);
 }
 
 void api__backup_run(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {

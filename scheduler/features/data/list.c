@@ -178,10 +178,27 @@ static void add_standby_only_volumes(struct data_listing *x) {
     }
 }
 
+/* The record has only one status for all of a tenant's disks. After an error, it does not tell which were saved. */
+static void set_backup_of_sandbox(const struct state *s, const Orlop__Snap *snap,
+                                  Orlop__DataInfo *m) {
+    char name[TENANT_FULL_MAX];
+    const Orlop__BackupState *backups = backups_get(s);
+    (void) sandbox_backup_name(tenant_of(snap->app).name, name);
+    for (size_t i = 0; backups && i < backups->record->n_apps; i++) {
+        const Orlop__BackupAppStatus *status = backups->record->apps[i];
+        if (!str_eq(status->app, name) || !status->with_sandboxes ||
+            status->time_unix_ms < snap->moment_unix_ms)
+            continue;
+        m->backup_known = !*status->error;
+        if (m->backup_known) m->backup = status->backup;
+        if (m->backup_known) m->backup_unix_ms = snap->moment_unix_ms;
+    }
+}
+
 /* A paused sandbox has no app; a snapshot holds its disk and memory. Viewers must not see its whole ID. */
 static void add_paused_sandbox(struct data_listing *x, const Orlop__Sandbox *sandbox) {
     static char kind[] = "sandbox", paused[] = "paused", lost[] = "lost", down[] = "node down",
-                excluded[] = "sandboxes are not backed up";
+                excluded[] = "its tenant has no --keep-sandboxes";
     const struct state *s = &x->op.sched->state;
     const Orlop__Snap *snap = sandbox_find_snapshot(s, sandbox->tenant, sandbox->snapshot);
     const int saved = sandbox_check_saved_disk(s, sandbox->tenant, sandbox->snapshot, NULL);
@@ -193,8 +210,11 @@ static void add_paused_sandbox(struct data_listing *x, const Orlop__Sandbox *san
         backup_printf(a, "%s%s%.*s", owner, *owner ? "@" : "", SANDBOX_SHORT_ID_LEN, sandbox->id);
     m->kind = kind;
     m->state = saved == 0 ? paused : saved == -EHOSTDOWN ? down : lost;
-    m->excluded = excluded;
     m->backup_known = m->size_known = true;
+    if (!sandbox_tenant_keeps_files(s, sandbox->tenant))
+        m->excluded = excluded;
+    else if (snap)
+        set_backup_of_sandbox(s, snap, m);
     for (size_t i = 0; snap && i < snap->n_parts; i++) {
         const Orlop__SnapPart *p = snap->parts[i];
         m->size_bytes += p->bytes;

@@ -9,7 +9,8 @@
 #include "state/ingress_config.h"
 
 /* For each client address, which only the proxy knows. The limits keep one client without a token from taking the
- * worker's connections. A burst of webhooks is one push to a repository with many sources. */
+ * worker's connections. A burst of webhooks is one push to a repository with many sources. One server may drive thousands of
+ * sandboxes, so the worker limits those by their tenants instead. */
 static const struct {
     uint32_t per_second, burst;
 } rate_limits[OWN_ROUTES] = {[OWN_ROUTE_API] = {100, 200}, [OWN_ROUTE_WEBHOOKS] = {20, 200}};
@@ -47,7 +48,8 @@ int own_routes_add_to_view(const struct state *s, struct arena *a, Orlop__ViewPr
         if (!*own_host(settings, kind)) continue;
         Orlop__ViewRouteName *m = arena_alloc(a, sizeof *m);
         Orlop__Route *route = own_route_new(s, kind, a);
-        if (!m || !route || !(route->options = new_options(kind, a))) return -ENOMEM;
+        if (!m || !route) return -ENOMEM;
+        if (rate_limits[kind].burst && !(route->options = new_options(kind, a))) return -ENOMEM;
         const Orlop__StoredCertificate *c = ingress_certificate(s, route->host);
         orlop__view_route_name__init(m);
         m->route = route;
@@ -72,6 +74,13 @@ const char *own_routes_api_url(const struct state *s, char ret[static HTTP_PUBLI
     const Orlop__StoredCertificate *c = ingress_certificate(s, settings->api_host);
     format_url(settings, c && c->last->pem.len ? settings->api_host : "", ret);
     return ret;
+}
+
+const char *own_routes_sandbox_domain(const struct state *s,
+                                      char ret[static HTTP_PUBLISHED_URL_MAX]) {
+    const Orlop__Routing *settings = ingress_settings(s)->routing;
+    format_url(settings, settings->sandbox_hosts, ret);
+    return *ret ? ret + strlen("https://*.") : ret;
 }
 
 static bool own_node_is_proxy(const struct sched *s) {

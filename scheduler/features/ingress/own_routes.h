@@ -13,6 +13,9 @@ must_use int own_routes_add_to_view(const struct state *s, struct arena *a, Orlo
 
 /* The URL of the dashboard, or "" if it is not published or has no certificate yet. Returns RET. */
 const char *own_routes_api_url(const struct state *s, char ret[static HTTP_PUBLISHED_URL_MAX]);
+/* The domain below which the ports of sandboxes are published, with a port unless that is 443; "": none. It is in RET. */
+const char *own_routes_sandbox_domain(const struct state *s,
+                                      char ret[static HTTP_PUBLISHED_URL_MAX]);
 /* As feature.published_http. */
 void own_routes_describe_listeners(const struct sched *s, struct http_published *ret);
 

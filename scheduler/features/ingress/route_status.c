@@ -228,8 +228,9 @@ static char *own_route_trouble(struct describe *d, uint32_t *ret_serving) {
 }
 
 Orlop__RouteInfo *describe_own_route(struct describe *d, enum own_route kind) {
-    static char names[OWN_ROUTES][16] = {
-        [OWN_ROUTE_API] = "(api)", [OWN_ROUTE_WEBHOOKS] = "(webhooks)"};
+    static char names[OWN_ROUTES][16] = {[OWN_ROUTE_API] = "(api)",
+                                         [OWN_ROUTE_WEBHOOKS] = "(webhooks)",
+                                         [OWN_ROUTE_SANDBOXES] = "(sandboxes)"};
     Orlop__RouteInfo *m = arena_alloc(&d->arena, sizeof *m);
     if (!m) return NULL;
     orlop__route_info__init(m);

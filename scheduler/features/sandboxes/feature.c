@@ -3,15 +3,20 @@
 #include "manifest.h"
 #include "request.h"
 #include "scheduler/features/descriptors.h"
+#include "scheduler/problems/limits.h"
+#include "state/quota.h"
 
 /* A sandbox that could not be paused at its deadline loses all egress. */
 static int add_sandbox_orders_to_task(const struct task *t, struct arena *a, Orlop__TaskSpec *out) {
-    char egress[EGRESS_POLICY_MAX];
+    char egress[EGRESS_POLICY_MAX + 1];
     if (!*t->def->def->sandbox) return 0;
     const Orlop__Sandbox *m = sandbox_of_service(t->service);
     if (!(out->sandbox = arena_alloc(a, sizeof *out->sandbox))) return -ENOMEM;
     orlop__sandbox_orders__init(out->sandbox);
     out->sandbox->pausing = m && m->phase == SANDBOX_PAUSING;
+    out->sandbox->share_memory = m && m->program->share_memory;
+    out->sandbox->from_template =
+        m && sandbox_template_of_snapshot(t->service->app->state, m->origin);
     out->sandbox->egress = arena_strdup(
         a, m && !lifecycle_pause_is_overdue(m)
                ? manifest_egress(t->service->app->state, m->tenant, m->settings->network, egress)
@@ -32,6 +37,14 @@ static void explain_drain(const struct task *t, struct err *text) {
                        obstacle.text);
 }
 
+static void check_limits(struct sched *s, const struct problem_sink *to) {
+    static const struct limit_def limit = {"sandboxes", "sandboxes, including paused ones",
+                                           "remove unused ones, or set a tenant's --paused-ttl"};
+    const size_t all = map_len(&s->state.sandboxes);
+    limit_check_shared(to, &limit, (struct limit_usage){all, SANDBOXES_MAX},
+                       all - sandbox_index_of_tenant(&s->state, "")->ordered.n);
+}
+
 static const struct method_binding methods[] = {
     {ORLOP__SANDBOX_METHOD__SANDBOX_CREATE, .handler = api__sandbox_create},
     {ORLOP__SANDBOX_METHOD__SANDBOX_LIST, .handler = api__sandbox_list},
@@ -44,6 +57,11 @@ static const struct method_binding methods[] = {
     {ORLOP__SANDBOX_METHOD__SANDBOX_TEMPLATE_CREATE, .handler = api__sandbox_template_create},
     {ORLOP__SANDBOX_METHOD__SANDBOX_TEMPLATE_LIST, .handler = api__sandbox_template_list},
     {ORLOP__SANDBOX_METHOD__SANDBOX_TEMPLATE_REMOVE, .handler = api__sandbox_template_remove},
+    {ORLOP__SANDBOX_METHOD__SANDBOX_TEMPLATE_TAG, .handler = api__sandbox_template_tag},
+    {ORLOP__SANDBOX_METHOD__SANDBOX_BUILD_START, .handler = api__sandbox_build_start},
+    {ORLOP__SANDBOX_METHOD__SANDBOX_BUILD_STATUS, .handler = api__sandbox_build_status},
+    {ORLOP__SANDBOX_METHOD__SANDBOX_BUILD_FILE, .handler = api__sandbox_build_file},
+    {ORLOP__SANDBOX_METHOD__SANDBOX_BUILD_UPLOAD, .handler = api__sandbox_build_upload},
     {ORLOP__SANDBOX_METHOD__SANDBOX_OPEN, .handler = api__sandbox_open},
     {0},
 };
@@ -55,7 +73,8 @@ const struct feature sandboxes_feature = {
     .stop = sandbox_driver_stop,
     .fini = sandbox_driver_fini,
     .tick = sandbox_driver_tick,
-    .drain_copies = sandbox_driver_count_drain_copies,
+    .drain_copies = copies_count_for_drain,
+    .cluster_problems = check_limits,
     .drain_hint = explain_drain,
     .view_task = add_sandbox_orders_to_task,
 };

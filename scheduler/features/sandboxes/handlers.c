@@ -4,7 +4,10 @@
 #include "manifest.h"
 #include "proto/base/clock.h"
 #include "request.h"
+#include "scheduler/features/snapshots/state/info.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
+#include "state/quota.h"
+#include "warm.h"
 
 enum { TIMEOUT_MAX_DAYS = 30, NODE_PATIENCE_MS = 20000 };
 /* sandbox_request.stage */
@@ -38,13 +41,6 @@ static bool should_wait_for_vm_removal(const struct sandbox_request *r,
 
 /* --- create --- */
 
-static char *make_token(struct sandbox_plan *p) {
-    char token[2 * SANDBOX_ID_LEN + 1];
-    run_make_id(NULL, token);
-    run_make_id(NULL, token + SANDBOX_ID_LEN);
-    return plan_strdup(p, token);
-}
-
 static bool has_key(Orlop__KeyValue *const *list, size_t n, const char *key) {
     for (size_t i = 0; i < n; i++)
         if (str_eq(list[i]->key, key)) return true;
@@ -68,6 +64,33 @@ static Orlop__SandboxSettings *merge_settings(struct arena *a, const Orlop__Sand
     return m;
 }
 
+/* A fork is wanted at once, and only once, so its snapshot is not sent to a less busy node. */
+static struct run_origin origin_of_creation(const struct state *s, const Orlop__SandboxTemplate *t,
+                                            bool is_fork) {
+    const Orlop__Snap *saved = is_fork ? sandbox_find_snapshot(s, t->tenant, t->snapshot) : NULL;
+    return (struct run_origin){.snapshot = t->snapshot,
+                               .with_memory = *t->source && !t->without_memory,
+                               .node = saved ? snap_live_node_with_all_parts(s, saved) : NULL,
+                               .template = t};
+}
+
+/* Warm memory is a cache, so its helper must not take the room that a client needs. */
+static int yield_room_of_warmers(struct sandbox_plan *p, const char *tenant, int error) {
+    const Orlop__Sandbox *m;
+    if (error != -EDQUOT && error != -ENOSPC) return error;
+    for (size_t i = 0; (m = sandbox_index_next_active(p->state, &i));) {
+        const Orlop__SandboxTemplate *t = map_get(&p->state->sandbox_templates, m->id);
+        if (!m->helper || !str_eq(m->tenant, tenant) || (t && t->incomplete)) continue;
+        const struct task *task = sandbox_task(p->state, m);
+        if (task && task->node && !task->node->up) continue;
+        if (!t || !t->warming) return DECIDED_WAIT;
+        plan_init_sandbox(p, p->state, p->arena, p->now_ms);
+        warm_plan_later(p, t, "");
+        return DECIDED_CHANGE;
+    }
+    return error;
+}
+
 static int plan_creation(struct sandbox_request *r, struct sandbox_plan *p, struct err *why) {
     const Orlop__SandboxCreateRequest *q = r->wish;
     const Orlop__SandboxTemplate *t =
@@ -75,24 +98,20 @@ static int plan_creation(struct sandbox_request *r, struct sandbox_plan *p, stru
     if (!t) return -ENOENT;
     int e = q->settings ? manifest_check_settings(p->state, q->tenant, q->settings, why) : 0;
     if (e < 0) return e;
-    Orlop__Sandbox *m = plan_edit_sandbox(p, &(Orlop__Sandbox) ORLOP__SANDBOX__INIT);
+    Orlop__Sandbox *m = run_plan_sandbox_of(p, t, r->id);
     const Orlop__Sandbox *source = q->fork ? map_get(&p->state->sandboxes, t->source) : NULL;
-    m->id = r->id;
-    m->tenant = q->tenant;
-    m->template_ = source ? source->template_ : *t->name ? t->name : t->id;
-    m->program = t->program;
-    m->access_token = make_token(p);
-    m->traffic_token = make_token(p);
-    m->created_unix_ms = p->now_ms;
+    if (source) m->template_ = source->template_;
     if (!(m->settings = merge_settings(p->arena, q, t)))
         return err_say(why, -ENOMEM, "out of memory");
     e = read_timeout(q->timeout_ms, SANDBOX_DEFAULT_TIMEOUT_MS, &m->timeout_ms, why);
     if (p->state->rules >= RULES_SANDBOX_FIRST_TIMEOUT) m->first_timeout_ms = m->timeout_ms;
     if (!e && t->settings) e = manifest_check_settings(p->state, q->tenant, m->settings, why);
-    if (!e) e = sandbox_check_count(p->state, &p->state->sandboxes, q->tenant, why);
+    if (!e) e = sandbox_quota_check(p->state, q->tenant, why);
     if (!e) e = sandbox_check_template(p->state, t, why);
-    if (!e) e = run_plan_start(p, t->snapshot, true, why);
-    return e < 0 ? e : DECIDED_CHANGE;
+    if (e < 0) return e;
+
+    e = run_plan_start(p, origin_of_creation(p->state, t, q->fork), why);
+    return e < 0 ? yield_room_of_warmers(p, q->tenant, e) : DECIDED_CHANGE;
 }
 
 static int decide_creation(struct sandbox_request *r, struct sandbox_plan *p, struct err *why) {
@@ -127,7 +146,7 @@ static int decide_resume(struct sandbox_request *r, struct sandbox_plan *p, cons
         (sandbox_app(p->state, m) && !sandbox_app(p->state, m)->removing))
         return err_say(why, -EBUSY, "the sandbox's previous run has not ended yet; retry");
     int e = run_plan_resume(p, m, timeout_ms, !q->without_memory, why);
-    return e < 0 ? e : DECIDED_CHANGE;
+    return e < 0 ? yield_room_of_warmers(p, m->tenant, e) : DECIDED_CHANGE;
 }
 
 static int decide_connect_request(struct sandbox_request *r, struct sandbox_plan *p,
@@ -176,11 +195,16 @@ void api__sandbox_timeout(struct sched *s, struct bus_stream *stream, const Prot
 
 /* --- network --- */
 
+static bool is_same_list(char *const *a, size_t n_a, char *const *b, size_t n_b) {
+    for (size_t i = 0; n_a == n_b && i < n_a; i++)
+        if (!str_eq(a[i], b[i])) return false;
+    return n_a == n_b;
+}
+
 static bool is_same_network(const Orlop__SandboxNetwork *a, const Orlop__SandboxNetwork *b) {
-    if (!a || !a->deny_others != !b->deny_others || a->n_allow != b->n_allow) return false;
-    for (size_t i = 0; i < a->n_allow; i++)
-        if (!str_eq(a->allow[i], b->allow[i])) return false;
-    return true;
+    return a && !a->deny_others == !b->deny_others &&
+           is_same_list(a->allow, a->n_allow, b->allow, b->n_allow) &&
+           is_same_list(a->deny, a->n_deny, b->deny, b->n_deny);
 }
 
 static int decide_network(struct sandbox_request *r, struct sandbox_plan *p, struct err *why) {
@@ -239,9 +263,7 @@ static int decide_removal(struct sandbox_request *r, struct sandbox_plan *p, str
     const Orlop__SandboxRequest *q = r->wish;
     const Orlop__Sandbox *m = sandbox_lookup(p->state, q->tenant, q->id, why);
     if (m) {
-        Orlop__Sandbox *next = plan_edit_sandbox(p, m);
-        next->phase = SANDBOX_REMOVING;
-        next->snapshot = next->error = plan_strdup(p, "");
+        run_plan_removal(p, m);
         return DECIDED_CHANGE;
     }
     if (!r->proposals) return -ENOENT;

@@ -4,15 +4,16 @@
 #include <errno.h>
 
 #include "lifecycle.h"
-#include "scheduler/api/redact.h"
+#include "scheduler/features/ingress/own_routes.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
-#include "scheduler/state/rows.h"
+#include "warm.h"
 
 static char unavailable[] = "unavailable";
 
 static void set_paused_info(struct arena *a, const struct state *s, const Orlop__Sandbox *m,
                             Orlop__SandboxInfo *info) {
     struct err why = {0};
+    info->expires_unix_ms = sandbox_expiry_unix_ms(s, m);
     if (sandbox_check_saved_disk(s, m->tenant, m->snapshot, &why) == 0) return;
     info->state = unavailable;
     info->reason = arena_strdup(a, why.text);
@@ -40,6 +41,7 @@ static void set_running_info(struct arena *a, const struct state *s, const Orlop
 
 Orlop__SandboxInfo *sandbox_info(struct arena *a, const struct state *s, const Orlop__Sandbox *m) {
     const Orlop__Resources *size = m->program->app->services[0]->resources;
+    char domain[HTTP_PUBLISHED_URL_MAX];
     Orlop__SandboxInfo *info = pb_list_new(a, &orlop__sandbox_info__descriptor);
     if (!info || !(info->settings = arena_alloc(a, sizeof *info->settings))) return NULL;
     *info->settings = *m->settings;
@@ -60,9 +62,18 @@ Orlop__SandboxInfo *sandbox_info(struct arena *a, const struct state *s, const O
                                  ? m->started_unix_ms + (int64_t) m->timeout_ms
                                  : m->deadline_unix_ms;
     info->memory_lost = m->memory_lost;
+    info->files_lost_since_unix_ms = m->files_lost_since_unix_ms;
+    info->copies =
+        sandbox_count_copies(s, sandbox_find_snapshot(s, m->tenant, sandbox_saved_files(m)));
+    info->domain = arena_strdup(a, own_routes_sandbox_domain(s, domain));
     if (m->phase != SANDBOX_PAUSED) set_running_info(a, s, m, info);
     if (m->phase == SANDBOX_PAUSED) set_paused_info(a, s, m, info);
     return a->exhausted ? NULL : info;
+}
+
+static const char *memory_of_template(const struct state *s, const Orlop__SandboxTemplate *t) {
+    if (*t->source ? !t->without_memory : warm_is_available(s, t)) return "warm";
+    return t->warming ? "warming" : "cold";
 }
 
 Orlop__SandboxTemplateInfo *sandbox_template_info(struct arena *a, const struct state *s,
@@ -78,63 +89,15 @@ Orlop__SandboxTemplateInfo *sandbox_template_info(struct arena *a, const struct 
     info->memory_bytes = d->resources->memory_limit_bytes;
     info->disk_bytes = d->resources->root_bytes;
     info->start = t->program->start;
+    info->ready = t->program->ready;
+    info->share_memory = t->program->share_memory;
     info->source = t->source;
+    info->tags = (char **) (uintptr_t) sandbox_template_tags(t, &info->n_tags);
+    info->memory = arena_strdup(a, memory_of_template(s, t));
+    info->warm_error = t->warm_error;
+    info->copies = sandbox_count_copies(s, sandbox_find_snapshot(s, t->tenant, t->snapshot));
     info->created_unix_ms = t->created_unix_ms;
     struct err why = {0};
     if (sandbox_check_template(s, t, &why) < 0) info->reason = arena_strdup(a, why.text);
     return a->exhausted ? NULL : info;
-}
-
-static void respond_with_list(struct bus_stream *stream, const struct arena *a,
-                              const ProtobufCMessage *list, const struct err *why) {
-    if (why->code)
-        bus_fail(stream, why->code, "%s", why->text);
-    else if (a->exhausted)
-        bus_fail(stream, -ENOMEM, "out of memory");
-    else
-        bus_respond_pb(stream, list);
-}
-
-/* The full ID is a credential: it gives access to the sandbox's public ports. */
-static void redact_sandbox(struct arena *a, Orlop__SandboxInfo *m) {
-    char *reason = arena_strdup(a, m->reason), *id = reason ? strstr(reason, m->id) : NULL;
-    if (id) memset(id + SANDBOX_SHORT_ID_LEN, '.', SANDBOX_ID_LEN - SANDBOX_SHORT_ID_LEN);
-    m->reason = reason;
-    m->id = arena_strndup(a, m->id, SANDBOX_SHORT_ID_LEN);
-    m->settings->n_metadata = 0;
-}
-
-void api__sandbox_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    const Orlop__SandboxRequest *q = (const void *) req;
-    Orlop__SandboxInfoList list = ORLOP__SANDBOX_INFO_LIST__INIT;
-    struct err why = {0};
-    SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
-    const Orlop__Sandbox *m = *q->id ? sandbox_lookup(&s->state, q->tenant, q->id, &why) : NULL;
-    if (m) PB_LIST_ADD(&a, &list, sandboxes, sandbox_info(&a, &s->state, m));
-    for (size_t i = 0; !*q->id && (m = rows_next(&s->state.sandboxes, &i));)
-        if (str_eq(m->tenant, q->tenant) && m->phase != SANDBOX_REMOVING)
-            PB_LIST_ADD(&a, &list, sandboxes, sandbox_info(&a, &s->state, m));
-    for (size_t i = 0; q->without_values && !a.exhausted && i < list.n_sandboxes; i++)
-        redact_sandbox(&a, list.sandboxes[i]);
-    respond_with_list(stream, &a, &list.base, &why);
-}
-
-void api__sandbox_template_list(struct sched *s, struct bus_stream *stream,
-                                const ProtobufCMessage *req) {
-    const Orlop__SandboxTemplateRequest *q = (const void *) req;
-    Orlop__SandboxTemplateList list = ORLOP__SANDBOX_TEMPLATE_LIST__INIT;
-    struct err why = {0};
-    SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
-    const Orlop__SandboxTemplate *t =
-        *q->name ? sandbox_template_lookup(&s->state, q->tenant, q->name, &why) : NULL;
-    if (t) PB_LIST_ADD(&a, &list, templates, sandbox_template_info(&a, &s->state, t));
-    for (size_t i = 0; !*q->name && (t = rows_next(&s->state.sandbox_templates, &i));)
-        if (str_eq(t->tenant, q->tenant) && !t->capturing && !t->expires_unix_ms)
-            PB_LIST_ADD(&a, &list, templates, sandbox_template_info(&a, &s->state, t));
-    for (size_t i = 0; q->without_values && !a.exhausted && i < list.n_templates; i++) {
-        Orlop__SandboxTemplateInfo *m = list.templates[i];
-        m->source = arena_strndup(&a, m->source, strnlen(m->source, SANDBOX_SHORT_ID_LEN));
-        m->start = redact_command(&a, m->start);
-    }
-    respond_with_list(stream, &a, &list.base, &why);
 }

@@ -3,15 +3,17 @@
 
 #include <errno.h>
 
+#include "placement.h"
 #include "proto/base/str.h"
+#include "scheduler/features/snapshots/state/snaps.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/state_feature.h"
 #include "scheduler/state/swap_locks.h"
+#include "template_steps.h"
 
 enum {
     UNPLACED_MS =
         15000, /* the sandbox fitted when planned, but another may have taken the capacity */
-    ERROR_KEPT_MS = 5000, /* so that a waiting request can read the error */
     PAUSE_RETRY_MS = 60000,
     MEMORY_PATIENCE_MS =
         300000, /* past the deadline by this much, a pause saves only the sandbox's files */
@@ -50,24 +52,44 @@ static const char *start_failure(const struct sandbox_plan *p, const Orlop__Sand
 }
 
 /* A sandbox that has a snapshot of its own keeps it until it runs. */
-static enum lifecycle_step next_step_while_starting(struct sandbox_plan *p,
-                                                    const Orlop__Sandbox *m) {
-    const struct task *t = lifecycle_running_task(p->state, m, NULL);
-    const char *failure = t ? NULL : start_failure(p, m);
-    if (!t && !failure) return LIFECYCLE_WAIT;
+static enum lifecycle_step plan_failed_start(struct sandbox_plan *p, const Orlop__Sandbox *m,
+                                             const char *failure) {
     Orlop__Sandbox *next = plan_edit_sandbox(p, m);
     next->moving = false;
-    if (t) {
-        next->phase = SANDBOX_RUNNING;
-        next->snapshot = plan_strdup(p, "");
-        next->deadline_unix_ms = p->now_ms + (int64_t) m->timeout_ms;
-        if (*t->more->not_resumed) next->memory_lost = t->more->not_resumed;
-    } else {
-        next->phase = *m->snapshot ? SANDBOX_PAUSED : SANDBOX_REMOVING;
-        next->error = plan_strdup(p, failure);
-        next->deadline_unix_ms = p->now_ms + (*m->snapshot ? 0 : ERROR_KEPT_MS);
-    }
+    next->phase = *m->snapshot ? SANDBOX_PAUSED : SANDBOX_REMOVING;
+    next->error = plan_strdup(p, failure);
+    next->deadline_unix_ms = p->now_ms + (*m->snapshot ? 0 : LIFECYCLE_ERROR_KEPT_MS);
     return LIFECYCLE_CHANGE;
+}
+
+static enum lifecycle_step plan_finished_start(struct sandbox_plan *p, const Orlop__Sandbox *m,
+                                               const struct task *t, const char *error) {
+    Orlop__Sandbox *next = plan_edit_sandbox(p, m);
+    next->moving = next->boots = false;
+    next->phase = SANDBOX_RUNNING;
+    next->snapshot = next->origin = plan_strdup(p, "");
+    if (sandbox_tenant_keeps_files(p->state, m->tenant)) next->last_pause = m->snapshot;
+    next->deadline_unix_ms = p->now_ms + (int64_t) m->timeout_ms;
+    if (*t->more->not_resumed) next->memory_lost = t->more->not_resumed;
+    if (error) next->error = plan_strdup(p, error);
+    return LIFECYCLE_CHANGE;
+}
+
+/* Steps: wait for the micro-VM; if it has booted, wait for the ready command. */
+static enum lifecycle_step next_step_while_starting(struct sandbox_plan *p, const Orlop__Sandbox *m,
+                                                    struct job_result ready) {
+    const struct task *t = lifecycle_running_task(p->state, m, NULL);
+    const char *failure = t ? NULL : start_failure(p, m);
+    if (!t) return failure ? plan_failed_start(p, m, failure) : LIFECYCLE_WAIT;
+
+    const bool has_booted = m->boots || *t->more->not_resumed;
+    if (!has_booted || !*m->program->ready || ready.state == JOB_SUCCEEDED)
+        return plan_finished_start(p, m, t, NULL);
+    if (ready.state == JOB_PENDING && p->now_ms < m->deadline_unix_ms) return LIFECYCLE_FOLLOW_JOB;
+
+    /* Its user may have broken the program, and must still be able to reach the files. */
+    failure = ready.state == JOB_FAILED ? ready.error : "the guest does not respond";
+    return *m->snapshot ? plan_finished_start(p, m, t, failure) : plan_failed_start(p, m, failure);
 }
 
 /* --- RUNNING and PAUSING --- */
@@ -84,13 +106,32 @@ static bool may_retry_pause(const Orlop__Sandbox *m, int64_t now_ms) {
 
 bool lifecycle_can_move(const struct state *s, const Orlop__Sandbox *m, struct err *why) {
     const struct task *t = lifecycle_running_task(s, m, why);
-    return t && run_choose_node(s, t->def, NULL, why);
+    return t && placement_choose(s, t->def, &(struct placement_wish){.id = m->id}, why);
+}
+
+static bool has_lost_its_disk(const struct state *s, const Orlop__Sandbox *m) {
+    struct err why = {0};
+    return !lifecycle_running_task(s, m, &why) && why.code == -ENODATA;
+}
+
+/* After a restore of the cluster, the snapshot may still be on its way. */
+static enum lifecycle_step plan_return_to_last_pause(struct sandbox_plan *p,
+                                                     const Orlop__Sandbox *m) {
+    const Orlop__Snap *saved = sandbox_find_snapshot(p->state, m->tenant, m->last_pause);
+    Orlop__Sandbox *next = plan_edit_sandbox(p, m);
+    next->phase = SANDBOX_PAUSED;
+    next->snapshot = m->last_pause;
+    next->last_pause = next->error = plan_strdup(p, "");
+    next->deadline_unix_ms = p->now_ms;
+    next->files_lost_since_unix_ms = saved ? saved->moment_unix_ms : m->started_unix_ms;
+    return LIFECYCLE_CHANGE;
 }
 
 static enum lifecycle_step next_step_while_running(struct sandbox_plan *p,
                                                    const Orlop__Sandbox *m) {
     const struct task *t = sandbox_task(p->state, m);
     struct err why = {0};
+    if (*m->last_pause && has_lost_its_disk(p->state, m)) return plan_return_to_last_pause(p, m);
     if (p->now_ms < m->deadline_unix_ms) {
         if (!t || !t->node || t->node->mode != ORLOP__NODE_MODE__NODE_DRAINING ||
             !may_retry_pause(m, p->now_ms) || !lifecycle_can_move(p->state, m, NULL))
@@ -105,7 +146,7 @@ static enum lifecycle_step next_step_while_running(struct sandbox_plan *p,
     } else if (why.code == -EHOSTDOWN) {
         return LIFECYCLE_WAIT;
     } else {
-        plan_edit_sandbox(p, m)->phase = SANDBOX_REMOVING;
+        run_plan_removal(p, m);
     }
     return LIFECYCLE_CHANGE;
 }
@@ -119,6 +160,7 @@ static enum lifecycle_step next_step_while_pausing(struct sandbox_plan *p, const
     Orlop__Sandbox *next = plan_edit_sandbox(p, m);
     if (saved) {
         next->phase = SANDBOX_PAUSED;
+        next->last_pause = plan_strdup(p, "");
         next->deadline_unix_ms = p->now_ms;
         return LIFECYCLE_CHANGE;
     }
@@ -149,11 +191,21 @@ static enum lifecycle_step plan_resume_after_move(struct sandbox_plan *p, const 
     return LIFECYCLE_CHANGE;
 }
 
+static bool is_unwanted(const struct sandbox_plan *p, const Orlop__Sandbox *m) {
+    const int64_t expiry_ms = sandbox_expiry_unix_ms(p->state, m);
+    if (m->phase == SANDBOX_REMOVING) return false;
+    return m->helper ? !template_wants_helper(p->state, m) : expiry_ms && p->now_ms >= expiry_ms;
+}
+
 enum lifecycle_step lifecycle_next(struct sandbox_plan *p, const Orlop__Sandbox *m,
-                                   const char *capture_error) {
-    if (m->phase == SANDBOX_STARTING) return next_step_while_starting(p, m);
+                                   const struct step_facts *facts) {
+    if (is_unwanted(p, m)) {
+        run_plan_removal(p, m);
+        return LIFECYCLE_CHANGE;
+    }
+    if (m->phase == SANDBOX_STARTING) return next_step_while_starting(p, m, facts->job);
     if (m->phase == SANDBOX_RUNNING) return next_step_while_running(p, m);
-    if (m->phase == SANDBOX_PAUSING) return next_step_while_pausing(p, m, capture_error);
+    if (m->phase == SANDBOX_PAUSING) return next_step_while_pausing(p, m, facts->capture_error);
     if (can_remove_sandbox_app(p->state, m)) {
         (void) plan_edit_sandbox(p, m);
         return LIFECYCLE_CHANGE;
@@ -164,31 +216,5 @@ enum lifecycle_step lifecycle_next(struct sandbox_plan *p, const Orlop__Sandbox 
     if (*m->error && p->now_ms < m->deadline_unix_ms) return LIFECYCLE_WAIT;
     (void) plan_edit_sandbox(p, m);
     p->change.remove = true;
-    return LIFECYCLE_CHANGE;
-}
-
-/* --- templates --- */
-
-enum lifecycle_step lifecycle_next_of_template(struct sandbox_plan *p,
-                                               const Orlop__SandboxTemplate *t,
-                                               const char *capture_error) {
-    struct err why = {0};
-    if (t->expires_unix_ms && p->now_ms >= t->expires_unix_ms) {
-        (void) plan_edit_template(p, t);
-        p->change.remove = true;
-        return LIFECYCLE_CHANGE;
-    }
-    if (!t->capturing || *t->error) return LIFECYCLE_WAIT;
-    if (sandbox_find_snapshot(p->state, t->tenant, t->snapshot)) {
-        plan_edit_template(p, t)->capturing = false;
-        return LIFECYCLE_CHANGE;
-    }
-    const Orlop__Sandbox *source = sandbox_lookup(p->state, t->tenant, t->source, &why);
-    if (source && source->phase == SANDBOX_PAUSED)
-        (void) err_say(&why, -EBUSY, "sandbox %s was paused meanwhile", source->id);
-    else if (source && !capture_error && lifecycle_running_task(p->state, source, &why))
-        return LIFECYCLE_CAPTURE;
-    plan_edit_template(p, t)->error = plan_strdup(p, capture_error ? capture_error : why.text);
-    p->template.expires_unix_ms = p->now_ms + ERROR_KEPT_MS;
     return LIFECYCLE_CHANGE;
 }

@@ -7,24 +7,38 @@
 
 #include "proto/base/mem.h"
 #include "proto/model/microvm.h"
+#include "proto/model/setting_versions.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/state/policy.h"
 
-enum { DEFAULT_CPU_MILLIS = 1000, DEFAULT_MEMORY_MIB = 512, DEFAULT_DISK_MIB = 2048 };
+enum { DEFAULT_CPU_MILLIS = 1000, DEFAULT_MEMORY_MIB = 512 };
 #define INTERNET "public"
 #define ALL_ADDRESSES "0.0.0.0/0"
+#define EVERYTHING ALL_ADDRESSES ",[::/0]"
+
+int manifest_check_upgraded(const struct state *s, struct err *why) {
+    int r = gated_check_schedulers(GATED_SANDBOX_OPTIONS, s->rules, why);
+    void *value;
+    for (size_t i = 0; !r && map_next(&s->nodes, &i, NULL, &value);) {
+        const struct node *n = value;
+        if (*n->inventory->microvms)
+            r = gated_check_node(GATED_SANDBOX_OPTIONS, n->name, n->inventory->rules, why);
+    }
+    return r;
+}
 
 /* --- settings --- */
 
-/* Returns false if the list does not fit in BUF. */
-static bool join_allowed_destinations(const Orlop__SandboxNetwork *n, const char *first,
-                                      char buf[static EGRESS_POLICY_MAX]) {
-    size_t len = (size_t) snprintf(buf, EGRESS_POLICY_MAX, "%s", first);
-    for (size_t i = 0; n && i < n->n_allow && len < EGRESS_POLICY_MAX; i++)
-        if (!str_eq(n->allow[i], ALL_ADDRESSES))
-            len += (size_t) snprintf(buf + len, EGRESS_POLICY_MAX - len, "%s%s", len ? "," : "",
-                                     n->allow[i]);
-    return len < EGRESS_POLICY_MAX;
+/* POLICY is cut off at its buffer's size, which makes it too long for egress_check. */
+static void add_rule(char policy[static EGRESS_POLICY_MAX + 1], const char *sign,
+                     const char *rule) {
+    const size_t len = strlen(policy);
+    snprintf(policy + len, EGRESS_POLICY_MAX + 1 - len, "%s%s%s", len ? "," : "", sign, rule);
+}
+
+static void add_allowed(char policy[static EGRESS_POLICY_MAX + 1], const Orlop__SandboxNetwork *n) {
+    for (size_t i = 0; n && i < n->n_allow; i++)
+        if (!str_eq(n->allow[i], ALL_ADDRESSES)) add_rule(policy, "", n->allow[i]);
 }
 
 static const char *tenant_egress_policy(const struct state *s, const char *tenant) {
@@ -32,28 +46,69 @@ static const char *tenant_egress_policy(const struct state *s, const char *tenan
     return t ? t->egress : "";
 }
 
-/* As with E2B, "all addresses" does not include private networks. */
+/* As with E2B, what is allowed wins over what is denied, and "all addresses" does not include private networks. */
+static void write_policy(const struct state *s, const char *tenant, const Orlop__SandboxNetwork *n,
+                         bool with_denials, char ret[static EGRESS_POLICY_MAX + 1]) {
+    const bool allows_all = n && pb_list_has(n->allow, n->n_allow, ALL_ADDRESSES);
+    const bool is_open = !n || !n->deny_others || allows_all;
+    const size_t n_denied = n && is_open && !allows_all && with_denials ? n->n_deny : 0;
+    const bool follows_tenant = is_open && *tenant_egress_policy(s, tenant);
+    *ret = '\0';
+    if (follows_tenant && !n_denied) return;
+
+    add_allowed(ret, n);
+    for (size_t i = 0; i < n_denied; i++) add_rule(ret, "!", n->deny[i]);
+    if (is_open) add_rule(ret, "", follows_tenant ? EVERYTHING : INTERNET);
+    if (!*ret) add_rule(ret, "", EGRESS_NONE);
+}
+
 const char *manifest_egress(const struct state *s, const char *tenant,
                             const Orlop__SandboxNetwork *network,
-                            char buf[static EGRESS_POLICY_MAX]) {
-    const bool open = !network || !network->deny_others ||
-                      pb_list_has(network->allow, network->n_allow, ALL_ADDRESSES);
-    if (open && *tenant_egress_policy(s, tenant)) return "";
-    return join_allowed_destinations(network, open ? INTERNET : "", buf) && *buf ? buf
-                                                                                 : EGRESS_NONE;
+                            char buf[static EGRESS_POLICY_MAX + 1]) {
+    write_policy(s, tenant, network, true, buf);
+    return strlen(buf) < EGRESS_POLICY_MAX ? buf : EGRESS_NONE;
+}
+
+static int check_denied(const struct state *s, const Orlop__SandboxNetwork *n, struct err *why) {
+    if (!n || !n->n_deny) return 0;
+    if (n->n_allow + n->n_deny > EGRESS_RULES_MAX)
+        return err_say(why, -EINVAL, "a sandbox can have at most %d network rules",
+                       EGRESS_RULES_MAX);
+    for (size_t i = 0; i < n->n_deny; i++) {
+        const char *at = n->deny[i];
+        struct egress_rule rule;
+        if (egress_check(at, NULL) < 0 || strchr(at, ',') || !egress_next_rule(&at, &rule) ||
+            rule.kind != EGRESS_CIDR)
+            return err_say(why, -EINVAL,
+                           "cannot deny '%.80s': only addresses and CIDRs can be denied",
+                           n->deny[i]);
+    }
+    return manifest_check_upgraded(s, why);
 }
 
 int manifest_check_network(const struct state *s, const char *tenant,
                            const Orlop__SandboxNetwork *network, struct err *why) {
-    char policy[EGRESS_POLICY_MAX];
-    if (!join_allowed_destinations(network, INTERNET, policy))
-        return err_say(why, -EINVAL, "the allowed destinations take more than %d characters",
+    char allowed[EGRESS_POLICY_MAX + 1] = "", whole[EGRESS_POLICY_MAX + 1];
+    add_allowed(allowed, network);
+    write_policy(s, tenant, network, true, whole);
+    if (strlen(whole) == EGRESS_POLICY_MAX)
+        return err_say(why, -EINVAL, "the network rules take more than %d characters",
                        EGRESS_POLICY_MAX - 1);
-    int r = egress_check(policy, why);
+
+    write_policy(s, tenant, network, false, whole);
+    int r = egress_check(allowed, why);
+    if (!r) r = egress_check(whole, why);
+    if (!r) r = check_denied(s, network, why);
     if (r < 0 || !*tenant_egress_policy(s, tenant)) return r;
-    (void) join_allowed_destinations(network, "", policy);
-    return *policy ? egress_check_within_tenant_policy(tenant_egress_policy(s, tenant), policy, why)
-                   : 0;
+    return egress_check_within_tenant_policy(tenant_egress_policy(s, tenant), allowed, why);
+}
+
+static int check_request_host(const struct state *s, const char *host, struct err *why) {
+    static const char valid[] =
+        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789.-_:[]${}";
+    if (strlen(host) > SANDBOX_HOST_MAX || host[strspn(host, valid)])
+        return err_say(why, -EINVAL, "'%.64s' is not a valid host for requests", host);
+    return *host ? manifest_check_upgraded(s, why) : 0;
 }
 
 int manifest_check_settings(const struct state *s, const char *tenant,
@@ -71,7 +126,8 @@ int manifest_check_settings(const struct state *s, const char *tenant,
     for (size_t i = 0; i < settings->n_metadata; i++)
         if (str_starts(settings->metadata[i]->key, "orlop."))
             return err_say(why, -EINVAL, "metadata keys that begin with 'orlop.' are reserved");
-    return manifest_check_network(s, tenant, settings->network, why);
+    const int r = check_request_host(s, settings->request_host, why);
+    return r < 0 ? r : manifest_check_network(s, tenant, settings->network, why);
 }
 
 /* --- apps --- */
@@ -86,7 +142,7 @@ Orlop__SandboxProgram *manifest_from_template_request(struct arena *a,
     if (!p || !app || !d || !r) return NULL;
     r->cpu_limit_millis = q->cpu_millis ? q->cpu_millis : DEFAULT_CPU_MILLIS;
     r->memory_limit_bytes = q->memory_bytes ? q->memory_bytes : (uint64_t) DEFAULT_MEMORY_MIB << 20;
-    r->root_bytes = q->disk_bytes ? q->disk_bytes : (uint64_t) DEFAULT_DISK_MIB << 20;
+    r->root_bytes = q->disk_bytes ? q->disk_bytes : (uint64_t) SANDBOX_DEFAULT_DISK_MIB << 20;
     d->name = app->name = name;
     d->image = q->image;
     d->image_digest = q->image_digest;
@@ -99,6 +155,7 @@ Orlop__SandboxProgram *manifest_from_template_request(struct arena *a,
     p->app = app;
     p->user = q->user;
     p->start = q->start;
+    p->share_memory = q->share_memory;
     return a->exhausted ? NULL : p;
 }
 
@@ -106,8 +163,10 @@ Orlop__SandboxProgram *manifest_from_template_request(struct arena *a,
 static char *encode_guest_settings(struct arena *a, const Orlop__Sandbox *m) {
     json_t *env = json_pack("{s:s, s:s, s:s}", "E2B_SANDBOX", "true", "E2B_SANDBOX_ID", m->id,
                             "E2B_TEMPLATE_ID", m->template_);
-    json_auto_t *all = json_pack("{s:s, s:s, s:o}", "user", m->program->user, "start",
-                                 m->program->start, "env", env);
+    const Orlop__SandboxProgram *p = m->program;
+    json_auto_t *all =
+        json_pack("{s:s, s:s, s:s, s:I, s:o}", "user", p->user, "start", p->start, "ready",
+                  p->ready, "ready_ms", (json_int_t) p->ready_timeout_ms, "env", env);
     for (size_t i = 0; all && i < m->settings->n_environment; i++) {
         const Orlop__KeyValue *v = m->settings->environment[i];
         if (json_object_set_new(env, v->key, json_string(v->value)) < 0) return NULL;
@@ -166,18 +225,31 @@ static bool configure_guest_daemon(struct arena *a, Orlop__Service *d) {
     return true;
 }
 
+/* Memory is warmed for the node that needs it. */
+static bool pin_warmer(struct arena *a, const struct state *s, const Orlop__Sandbox *m,
+                       Orlop__Service *d) {
+    const Orlop__SandboxTemplate *t = map_get(&s->sandbox_templates, m->id);
+    if (m->helper != SANDBOX_WARMER || !t || !t->warming) return true;
+    auto_free char *constraint = mem_printf("node.hostname == %s", t->warming->node);
+    if (!constraint || !(d->placement = pb_list_new(a, &orlop__placement__descriptor)))
+        return false;
+    PB_LIST_ADD_WORD(a, d->placement, constraints, constraint);
+    return true;
+}
+
 Orlop__App *manifest_for_sandbox_app(struct arena *a, const struct state *s,
                                      const Orlop__Sandbox *m) {
-    char egress[EGRESS_POLICY_MAX];
+    char egress[EGRESS_POLICY_MAX + 1];
     Orlop__App *app = arena_copy(a, &m->program->app->base);
     if (!app) return NULL;
     Orlop__Service *d = app->services[0];
     app->name = m->app;
     d->sandbox = m->id;
-    d->egress = arena_strdup(a, manifest_egress(s, m->tenant, m->settings->network, egress));
+    write_policy(s, m->tenant, m->settings->network, false, egress); /* see SandboxOrders */
+    d->egress = arena_strdup(a, egress);
     microvm_set_page_table_reservations(app, s->rules);
     return configure_guest_daemon(a, d) && add_network(a, app) && add_guest_settings(a, m, app) &&
-                   !a->exhausted
+                   pin_warmer(a, s, m, d) && !a->exhausted
                ? app
                : NULL;
 }

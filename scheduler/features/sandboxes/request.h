@@ -34,6 +34,8 @@ typedef void sandbox_handler(struct sched *s, struct bus_stream *stream,
 sandbox_handler api__sandbox_create, api__sandbox_connect, api__sandbox_timeout,
     api__sandbox_network, api__sandbox_pause, api__sandbox_remove;
 sandbox_handler api__sandbox_snapshot, api__sandbox_template_create, api__sandbox_template_remove;
+sandbox_handler api__sandbox_template_tag, api__sandbox_build_start, api__sandbox_build_status,
+    api__sandbox_build_file, api__sandbox_build_upload;
 sandbox_handler api__sandbox_open;
 
 #endif

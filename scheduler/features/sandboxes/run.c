@@ -6,13 +6,15 @@
 #include <sys/random.h>
 
 #include "manifest.h"
+#include "placement.h"
+#include "proto/model/state_version.h"
 #include "scheduler/features/snapshots/api.h"
 #include "scheduler/features/snapshots/state/apply_snap.h"
 #include "scheduler/features/snapshots/state/info.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/state/apply.h"
 #include "scheduler/state/net_standalone.h"
-#include "scheduler/state/rules_place.h"
+#include "warm.h"
 
 void plan_init_sandbox(struct sandbox_plan *p, const struct state *s, struct arena *a,
                        int64_t now_ms) {
@@ -50,38 +52,24 @@ void run_make_id(const Orlop__RequestId *request, char ret[static SANDBOX_ID_LEN
     for (size_t i = 0; i < SANDBOX_ID_LEN / 2; i++) snprintf(ret + 2 * i, 3, "%02x", hash[i]);
 }
 
-/* --- placement --- */
-
-static int check_node(const struct node *n, const struct spec_service *def, struct err *why) {
-    if (!n->up || n->mode != ORLOP__NODE_MODE__NODE_ACTIVE)
-        return err_say(why, -ENOSPC, "node %s is down, cordoned or draining", n->name);
-    int r = rule_allows(n, def, why);
-    return r < 0 ? r : sandbox_check_node_capacity(n, def->def, why);
+static char *make_token(struct sandbox_plan *p) {
+    char token[2 * SANDBOX_ID_LEN + 1];
+    run_make_id(NULL, token);
+    run_make_id(NULL, token + SANDBOX_ID_LEN);
+    return plan_strdup(p, token);
 }
 
-const struct node *run_choose_node(const struct state *s, const struct spec_service *def,
-                                   const struct node *preferred, struct err *why) {
-    struct err refusal = {.text = "no node has registered yet"};
-    const struct node *best = NULL;
-    void *value;
-    if (preferred && check_node(preferred, def, &refusal) == 0) return preferred;
-    for (size_t i = 0; !best && map_next(&s->nodes, &i, NULL, &value);)
-        if (check_node(value, def, &refusal) == 0) best = value;
-    if (!best) (void) err_say(why, -ENOSPC, "no node can run the sandbox: %.200s", refusal.text);
-    return best;
-}
-
-static int choose_node_for(const struct state *s, const Orlop__App *app,
-                           const struct node *preferred, const struct node **ret, struct err *why) {
-    struct spec *spec = NULL;
-    int r = spec_copy(app, 1, &spec);
-    if (!r) r = spec_seal(spec);
-    if (r < 0)
-        (void) err_set(why, r, "cannot place the sandbox");
-    else if (!(*ret = run_choose_node(s, &spec->services[0], preferred, why)))
-        r = -ENOSPC;
-    spec_unref(spec);
-    return r;
+Orlop__Sandbox *run_plan_sandbox_of(struct sandbox_plan *p, const Orlop__SandboxTemplate *t,
+                                    char *id) {
+    Orlop__Sandbox *m = plan_edit_sandbox(p, &(Orlop__Sandbox) ORLOP__SANDBOX__INIT);
+    m->id = id;
+    m->tenant = t->tenant;
+    m->template_ = *t->name ? t->name : t->id;
+    m->program = t->program;
+    m->access_token = make_token(p);
+    m->traffic_token = make_token(p);
+    m->created_unix_ms = p->now_ms;
+    return m;
 }
 
 /* --- starting --- */
@@ -116,16 +104,17 @@ static int plan_part_restore(struct sandbox_plan *p, Orlop__Swap *w, const Orlop
     f->n_from = part->n_nodes;
     if (!is_memory) f->limit_bytes = def->resources->root_bytes;
     PB_LIST_ADD(p->arena, w, fills, f);
-    if (is_memory) p->sandbox.memory_lost = plan_strdup(p, "");
+    if (is_memory) p->sandbox.boots = false;
     return 0;
 }
 
 static int plan_clone_from_snapshot(struct sandbox_plan *p, Orlop__App *app,
-                                    const Orlop__Snap *from, bool with_memory, struct err *why) {
+                                    const struct run_origin *origin, struct err *why) {
     char key[TENANT_FULL_MAX];
-    const struct node *n;
-    int r = choose_node_for(p->state, app, snap_live_node_with_all_parts(p->state, from), &n, why);
+    int r = sandbox_check_saved_disk(p->state, app->tenant, origin->snapshot, why);
     if (r < 0) return r;
+
+    const Orlop__Snap *from = sandbox_find_snapshot(p->state, app->tenant, origin->snapshot);
     Orlop__SwapBeginRequest *q = pb_list_new(p->arena, &orlop__swap_begin_request__descriptor);
     Orlop__Swap *w = pb_list_new(p->arena, &orlop__swap__descriptor);
     if (!q || !w) return err_set(why, -ENOMEM, "cannot start the sandbox");
@@ -136,39 +125,39 @@ static int plan_clone_from_snapshot(struct sandbox_plan *p, Orlop__App *app,
     w->app = plan_strdup(p, sandbox_app_key(&p->sandbox, key));
     w->snapshot = from->name;
     PB_LIST_ADD(p->arena, w, services, app->services[0]->name);
-    p->sandbox.memory_lost = plan_strdup(p, with_memory ? "its memory was not saved, or is on no "
-                                                          "node that is up"
-                                                        : "a boot was requested");
     for (size_t i = 0; !r && i < from->n_parts; i++)
-        if (with_memory || !snap_is_memory(from->parts[i]->place))
-            r = plan_part_restore(p, w, from->parts[i], n, why);
+        if (origin->with_memory || !snap_is_memory(from->parts[i]->place))
+            r = plan_part_restore(p, w, from->parts[i], origin->node, why);
     p->change.swap = q;
     return r < 0 ? r : apply__check_swap_request(p->state, q, why);
 }
 
-static int plan_deployment(struct sandbox_plan *p, Orlop__App *app, const char *snapshot,
-                           bool with_memory, struct err *why) {
-    const struct node *n;
+/* Steps: check the tenant's quotas; choose the node; choose the snapshot, which may depend on the node. */
+static int plan_deployment(struct sandbox_plan *p, Orlop__App *app, struct run_origin *from,
+                           struct err *why) {
     Orlop__AppApplyRequest *q = pb_list_new(p->arena, &orlop__app_apply_request__descriptor);
     if (!q || !app) return err_set(why, -ENOMEM, "cannot start the sandbox");
     q->app = app;
     q->tenant = app->tenant;
     int r = apply_admits_app(p->state, q, why);
     if (r < 0) return r;
-    if (!*snapshot) {
-        p->change.deploy = q;
-        return choose_node_for(p->state, app, NULL, &n, why);
-    }
-    r = sandbox_check_saved_disk(p->state, app->tenant, snapshot, why);
-    return r < 0 ? r
-                 : plan_clone_from_snapshot(p, app,
-                                            sandbox_find_snapshot(p->state, app->tenant, snapshot),
-                                            with_memory, why);
+
+    const struct placement_wish wish = {from->node, from->template, p->sandbox.id};
+    r = placement_choose_for_app(p->state, app, &wish, &from->node, why);
+    if (r < 0) return r;
+
+    const Orlop__SandboxWarm *warm =
+        from->template ? warm_for_node(p->state, from->template, from->node) : NULL;
+    if (warm) from->snapshot = warm->snapshot;
+    from->with_memory |= warm != NULL;
+    if (*from->snapshot) return plan_clone_from_snapshot(p, app, from, why);
+    p->change.deploy = q;
+    return 0;
 }
 
 /* Sandboxes can resolve each other's container names, so the app's name omits the ID, which gives access to ports. */
-int run_plan_start(struct sandbox_plan *p, const char *snapshot, bool with_memory,
-                   struct err *why) {
+int run_plan_start(struct sandbox_plan *p, struct run_origin from, struct err *why) {
+    const bool expects_memory = from.with_memory;
     Orlop__Sandbox *m = &p->sandbox;
     char suffix[SANDBOX_ID_LEN + 1], name[32];
     const struct network *network = state_network_named(p->state, m->tenant, SANDBOX_NETWORK);
@@ -182,16 +171,30 @@ int run_plan_start(struct sandbox_plan *p, const char *snapshot, bool with_memor
     m->app = plan_strdup(p, name);
     m->phase = SANDBOX_STARTING;
     m->started_unix_ms = p->now_ms;
-    m->deadline_unix_ms = p->now_ms + SANDBOX_START_MS;
+    m->deadline_unix_ms = p->now_ms + SANDBOX_START_MS + (int64_t) m->program->ready_timeout_ms;
     m->error = m->memory_lost = plan_strdup(p, "");
-    return plan_deployment(p, manifest_for_sandbox_app(p->arena, p->state, m), snapshot,
-                           with_memory, why);
+    m->boots = true;
+    const int r = plan_deployment(p, manifest_for_sandbox_app(p->arena, p->state, m), &from, why);
+
+    if (m->boots && expects_memory)
+        m->memory_lost = plan_strdup(p, "its memory was not saved, or is on no node that is up");
+    /* An older scheduler would store the fields without knowing them. */
+    m->boots = m->boots && p->state->rules >= RULES_SANDBOX_RECIPES;
+    if (p->state->rules >= RULES_SANDBOX_RECIPES) m->origin = plan_strdup(p, from.snapshot);
+    return r;
 }
 
 int run_plan_resume(struct sandbox_plan *p, const Orlop__Sandbox *m, uint64_t timeout_ms,
                     bool with_memory, struct err *why) {
+    const Orlop__Snap *saved = sandbox_find_snapshot(p->state, m->tenant, m->snapshot);
+    const struct run_origin from = {.snapshot = m->snapshot,
+                                    .with_memory = with_memory,
+                                    .node = saved ? snap_live_node_with_all_parts(p->state, saved)
+                                                  : NULL};
     plan_edit_sandbox(p, m)->timeout_ms = timeout_ms;
-    return run_plan_start(p, m->snapshot, with_memory, why);
+    const int r = run_plan_start(p, from, why);
+    if (!with_memory) p->sandbox.memory_lost = plan_strdup(p, "a boot was requested");
+    return r;
 }
 
 void run_plan_pause(struct sandbox_plan *p, const Orlop__Sandbox *m, bool with_memory) {
@@ -199,7 +202,14 @@ void run_plan_pause(struct sandbox_plan *p, const Orlop__Sandbox *m, bool with_m
     Orlop__Sandbox *next = plan_edit_sandbox(p, m);
     next->phase = SANDBOX_PAUSING;
     next->without_memory = !with_memory;
-    next->snapshot = plan_strdup(p, sandbox_snapshot_name(p->state, m->id, name));
+    next->snapshot = plan_strdup(p, sandbox_snapshot_name(p->state, m->id, "", name));
     next->error = plan_strdup(p, "");
     next->pause_failed_unix_ms = 0;
+}
+
+void run_plan_removal(struct sandbox_plan *p, const Orlop__Sandbox *m) {
+    Orlop__Sandbox *next = plan_edit_sandbox(p, m);
+    next->phase = SANDBOX_REMOVING;
+    next->moving = false;
+    next->snapshot = next->last_pause = next->error = plan_strdup(p, "");
 }

@@ -27,18 +27,26 @@ Orlop__SandboxTemplate *plan_edit_template(struct sandbox_plan *p, const Orlop__
 /* A copy of TEXT, or "" if the arena is exhausted. */
 char *plan_strdup(struct sandbox_plan *p, const char *text);
 
-/* Starts a run of the edited sandbox, from the named SNAPSHOT or, if that is "", from its image. If its tenant has no
- * network yet, the change creates that instead, and the caller plans again afterwards. */
-must_use int run_plan_start(struct sandbox_plan *p, const char *snapshot, bool with_memory,
-                            struct err *why);
+/* Where a run gets its files. */
+struct run_origin {
+    const char *snapshot; /* "": the image */
+    bool with_memory;
+    const struct node *node;                /* preferred; NULL: the least busy one */
+    const Orlop__SandboxTemplate *template; /* may be NULL; its warm memory replaces SNAPSHOT */
+};
+
+/* Starts a run of the edited sandbox. If its tenant has no network yet, the change creates that instead, and the caller
+ * plans again afterwards. */
+must_use int run_plan_start(struct sandbox_plan *p, struct run_origin from, struct err *why);
 /* The same for the paused sandbox M. */
 must_use int run_plan_resume(struct sandbox_plan *p, const Orlop__Sandbox *m, uint64_t timeout_ms,
                              bool with_memory, struct err *why);
+void run_plan_removal(struct sandbox_plan *p, const Orlop__Sandbox *m);
 void run_plan_pause(struct sandbox_plan *p, const Orlop__Sandbox *m, bool with_memory);
 
-/* An active node with room for DEF, if possible PREFERRED (may be NULL). NULL with -ENOSPC in WHY. */
-const struct node *run_choose_node(const struct state *s, const struct spec_service *def,
-                                   const struct node *preferred, struct err *why);
+/* Makes P plan a new sandbox with the program of T, and returns it. */
+Orlop__Sandbox *run_plan_sandbox_of(struct sandbox_plan *p, const Orlop__SandboxTemplate *t,
+                                    char *id);
 
 /* Writes SANDBOX_ID_LEN random hexadecimal digits, or those that REQUEST (may be NULL) determines. */
 void run_make_id(const Orlop__RequestId *request, char ret[static SANDBOX_ID_LEN + 1]);

@@ -98,7 +98,7 @@ static void check_snapshot_limits(const struct state *s, const struct problem_si
     static const char remedy[] = "lower `keep` in `x-orlop.snapshot`, or use `orlop snapshot rm`";
     static const struct limit_def count = {"snapshots", "snapshots", remedy};
     static const struct limit_def size = {"snapshot-metadata", "KiB of snapshot metadata", remedy};
-    const struct snaps_uses u = snaps_sum_usage(s, "");
+    const struct snaps_uses u = snaps_sum_limited_usage(s, "");
 
     limit_check_shared(to, &count, (struct limit_usage){u.all.snaps, snaps_max(s)},
                        u.tenants.snaps);

@@ -64,6 +64,13 @@ const char *replication_failure(const struct snapshots *x, const Orlop__Snap *m,
     return c && c->failure.code ? c->failure.text : NULL;
 }
 
+bool replication_is_running(const struct snapshots *x, const Orlop__Snap *m, const char *to) {
+    char key[TENANT_FULL_MAX], name[COPY_NAME_MAX];
+    const struct snap_copy *c =
+        map_get(&x->copies, format_copy_key(tenant_beside(m->app, m->name, key), to, name));
+    return c && c->running;
+}
+
 /* Returns NULL if the snapshot was removed. */
 static const Orlop__Snap *snapshot_of_copy(const struct snap_copy *c) {
     const Orlop__Snap *m = snaps_find(&c->x->sched->state, c->key);

@@ -17,6 +17,7 @@ void replication_begin(struct snapshots *x, const Orlop__Snap *m, const char *to
                        struct bus_stream *stream);
 /* Starts a background copy, unless TO has M, is getting it, or has failed to recently. True: it has started one. */
 bool replication_start_if_needed(struct snapshots *x, const Orlop__Snap *m, const char *to);
+bool replication_is_running(const struct snapshots *x, const Orlop__Snap *m, const char *to);
 /* Why the latest automatic copy of M to TO has failed; NULL: none has. */
 const char *replication_failure(const struct snapshots *x, const Orlop__Snap *m, const char *to);
 /* Fails if the node or secret that TO names is missing or malformed. */

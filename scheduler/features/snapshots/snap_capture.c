@@ -10,6 +10,7 @@
 #include "scheduler/features/snapshots/state/info.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/features/snapshots/state/snaps.h"
+#include "scheduler/features/snapshots/state/snaps_quota.h"
 #include "snapshot_pack.pb-c.h"
 #include "tree_transfer.h"
 
@@ -214,6 +215,7 @@ int snap_capture_begin(struct sched *s, struct choice *c, uint64_t room_bytes,
         Orlop__CaptureRequest *q = value;
         q->limited = room_bytes != UINT64_MAX;
         q->room_bytes = room_bytes;
+        q->store_counts = snaps_quota_is_of_store(&s->state, &c->snap);
         set_microvm_flags(&s->state, q);
         r = start_capture_on_node(t, node, q, why);
     }

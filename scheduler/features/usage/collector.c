@@ -35,7 +35,7 @@ static void on_reservations_applied(void *ctx, int status, uint64_t idx) {
 /* A sandbox is billed from its start time, although its app is created only after its disk. */
 static void add_starting_sandboxes(const struct state *s, const char *tenant, struct quota_use *u) {
     const Orlop__Sandbox *m;
-    for (size_t i = 0; (m = rows_next(&s->sandboxes, &i));) {
+    for (size_t i = 0; (m = sandbox_index_next_active(s, &i));) {
         if (m->phase != SANDBOX_STARTING || !str_eq(m->tenant, tenant) || sandbox_app(s, m))
             continue;
         u->cpu_millis += m->program->app->services[0]->resources->cpu_limit_millis;

@@ -123,7 +123,8 @@ static struct task *next_unended(struct task *t) {
 static int kill_now(struct life *l) {
     if (rule_final(l->newest) || (!l->newest->node && l->s->rules < RULES_KILL_PENDING)) return 0;
     life_mark_stopped(l);
-    life_emit_action(l, "killed by `orlop kill`");
+    life_emit_action(l, *l->newest->def->def->sandbox ? "killed, because its sandbox has ended"
+                                                      : "killed by `orlop kill`");
     for (struct task *t = next_unended(oldest_task(l->svc, l->slot)), *next; t; t = next) {
         next = next_unended(t->newer); /* stopping T may delete finished tasks */
         int r = life_set_kill_flag(t);

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "control.h"
+
 #include <errno.h>
 #include <openssl/hmac.h>
 
@@ -9,7 +11,7 @@
 #include "e2b.h"
 #include "listing.h"
 
-enum { FORKS_MAX = 100, FORKS_AT_ONCE = 8, DOMAIN_MAX = 260 };
+enum { FORKS_MAX = 100, FORKS_AT_ONCE = 8 };
 
 /* --- errors and responses --- */
 
@@ -29,34 +31,32 @@ static unsigned status_of_error(const struct err *err) {
     return err->code == -EALREADY ? 409 : err->code == -ENOSPC ? 503 : reply_http_status(err->code);
 }
 
-void e2b_refuse(struct call *c, const struct err *err) {
-    e2b_respond_error(c, status_of_error(err), *err->text ? err->text : err_text(err->code));
+static const char *text_of_error(const struct err *err) {
+    return *err->text ? err->text : err_text(err->code);
 }
 
-struct control {
-    Orlop__SandboxRequest request; /* has the ID from the path */
-    const void *response;
-    char domain[DOMAIN_MAX];
-    struct forks *forks;
-};
+void e2b_refuse(struct call *c, const struct err *err) {
+    e2b_respond_error(c, status_of_error(err), text_of_error(err));
+}
 
 /* Browsers and curl resolve every name below "localhost" to the loopback address. */
-static void derive_sandbox_domain(const char *host, char ret[static DOMAIN_MAX]) {
+static void derive_sandbox_domain(const char *host, char ret[static CONTROL_DOMAIN_MAX]) {
     const char *port = host ? strrchr(host, ':') : NULL;
     if (!host || http_auth_is_loopback(host))
-        snprintf(ret, DOMAIN_MAX, "localhost%s", port && !strchr(port, ']') ? port : "");
+        snprintf(ret, CONTROL_DOMAIN_MAX, "localhost%s", port && !strchr(port, ']') ? port : "");
     else
-        snprintf(ret, DOMAIN_MAX, "%s", host + (str_starts(host, "api.") ? strlen("api.") : 0));
+        snprintf(ret, CONTROL_DOMAIN_MAX, "%s",
+                 host + (str_starts(host, "api.") ? strlen("api.") : 0));
     str_make_printable(ret, "");
 }
 
-static void call_scheduler_then(struct call *c, Orlop__SandboxMethod method,
-                                const ProtobufCMessage *request, void (*next)(struct call *c)) {
+void control_call_then(struct call *c, Orlop__SandboxMethod method, const ProtobufCMessage *request,
+                       void (*next)(struct call *c)) {
     call_request_untyped(c, method, request, &((struct control *) c->data)->response);
     call_then(c, next);
 }
 
-static void respond_empty(struct call *c) {
+void control_respond_empty(struct call *c) {
     call_respond_text(c, 204, NULL, "");
 }
 
@@ -93,9 +93,7 @@ static void respond_snapshot(struct call *c) {
     call_respond(c, 201, e2b_snapshot_json(((struct control *) c->data)->response));
 }
 
-/* --- handlers: each sends a request, or returns an error --- */
-
-typedef int control_handler(struct call *c, struct control *x, struct err *err);
+/* --- sandboxes --- */
 
 /* A sandbox's ID follows from the ID of its request, and opens its ports. So the token is hashed too. */
 static Orlop__RequestId *request_id_of_key(struct call *c, const char *key) {
@@ -116,20 +114,21 @@ static int create_sandbox(struct call *c, struct control *x, struct err *err) {
     if (e2b_parse_create_request(&c->arena, c->body, &q, err) < 0) return -EINVAL;
     const char *key = http_header(c->http, "Idempotency-Key");
     q.request = str_empty(key) ? call_next_request_id(c) : request_id_of_key(c, key);
-    call_scheduler_then(c, ORLOP__SANDBOX_METHOD__SANDBOX_CREATE, &q.base, respond_created);
+    control_call_then(c, ORLOP__SANDBOX_METHOD__SANDBOX_CREATE, &q.base, respond_created);
     return 0;
 }
 
 static int list_sandboxes(struct call *c, struct control *x, struct err *err) {
-    (void) err;
-    call_scheduler_then(c, ORLOP__SANDBOX_METHOD__SANDBOX_LIST, &x->request.base,
-                        *x->request.id ? respond_details : respond_sandboxes);
+    if (!*x->request.id && e2b_read_sandbox_page(c, &x->request.page, err) < 0) return -EINVAL;
+    control_call_then(c, ORLOP__SANDBOX_METHOD__SANDBOX_LIST, &x->request.base,
+                      *x->request.id ? respond_details : respond_sandboxes);
     return 0;
 }
 
 static int kill_sandbox(struct call *c, struct control *x, struct err *err) {
     (void) err;
-    call_scheduler_then(c, ORLOP__SANDBOX_METHOD__SANDBOX_REMOVE, &x->request.base, respond_empty);
+    control_call_then(c, ORLOP__SANDBOX_METHOD__SANDBOX_REMOVE, &x->request.base,
+                      control_respond_empty);
     return 0;
 }
 
@@ -145,43 +144,60 @@ static int read_options(struct call *c, struct control *x, const char *known, st
 
 static int connect_sandbox(struct call *c, struct control *x, struct err *err) {
     if (read_options(c, x, "timeout memory", err) < 0) return -EINVAL;
-    call_scheduler_then(c, ORLOP__SANDBOX_METHOD__SANDBOX_CONNECT, &x->request.base,
-                        respond_connected);
+    control_call_then(c, ORLOP__SANDBOX_METHOD__SANDBOX_CONNECT, &x->request.base,
+                      respond_connected);
     return 0;
+}
+
+/* In E2B, a paused sandbox has no timeout to be found. */
+static void refuse_timeout(struct call *c, const struct err *err) {
+    e2b_respond_error(c, err->code == -EBUSY ? 404 : status_of_error(err), text_of_error(err));
 }
 
 static int set_timeout(struct call *c, struct control *x, struct err *err) {
     if (read_options(c, x, "timeout", err) < 0) return -EINVAL;
     if (!json_is_integer(json_object_get(c->body, "timeout"))) /* 0 would end the sandbox */
         return err_say(err, -EINVAL, "`timeout` is required");
-    call_scheduler_then(c, ORLOP__SANDBOX_METHOD__SANDBOX_TIMEOUT, &x->request.base, respond_empty);
+    c->refuse = refuse_timeout;
+    control_call_then(c, ORLOP__SANDBOX_METHOD__SANDBOX_TIMEOUT, &x->request.base,
+                      control_respond_empty);
     return 0;
+}
+
+/* To the SDK, 409 means that the sandbox is paused already. */
+static void refuse_pause(struct call *c, const struct err *err) {
+    const unsigned status = status_of_error(err);
+    e2b_respond_error(c, status == 409 && err->code != -EALREADY ? 503 : status,
+                      text_of_error(err));
 }
 
 static int pause_sandbox(struct call *c, struct control *x, struct err *err) {
     if (read_options(c, x, "memory", err) < 0) return -EINVAL;
-    call_scheduler_then(c, ORLOP__SANDBOX_METHOD__SANDBOX_PAUSE, &x->request.base, respond_empty);
+    c->refuse = refuse_pause;
+    control_call_then(c, ORLOP__SANDBOX_METHOD__SANDBOX_PAUSE, &x->request.base,
+                      control_respond_empty);
     return 0;
 }
 
 static int update_network(struct call *c, struct control *x, struct err *err) {
     if (e2b_read_network_update(&c->arena, c->body, &x->request.network, err) < 0) return -EINVAL;
-    call_scheduler_then(c, ORLOP__SANDBOX_METHOD__SANDBOX_NETWORK, &x->request.base, respond_empty);
+    control_call_then(c, ORLOP__SANDBOX_METHOD__SANDBOX_NETWORK, &x->request.base,
+                      control_respond_empty);
     return 0;
 }
 
-static uint64_t query_seconds(const struct call *c, const char *name, uint64_t otherwise) {
+static uint64_t query_number(const struct call *c, const char *name, uint64_t otherwise) {
     const char *text = http_query(c->http, name);
-    uint64_t seconds;
-    return text && str_to_u64(text, INT64_MAX, &seconds) == 0 ? seconds : otherwise;
+    uint64_t n;
+    return text && str_to_u64(text, INT64_MAX, &n) == 0 ? n : otherwise;
 }
 
 static void relay_metrics(struct call *c) {
     const Orlop__SandboxInfo *m = ((struct control *) c->data)->response;
     char target[80];
     snprintf(target, sizeof target, "/metrics?start=%ju&end=%ju",
-             (uintmax_t) query_seconds(c, "start", 0),
-             (uintmax_t) query_seconds(c, "end", INT64_MAX));
+             (uintmax_t) query_number(c, "start", 0),
+             (uintmax_t) query_number(c, "end", INT64_MAX));
     if (str_eq(m->state, "running"))
         e2b_relay_get(c, m->id, m->access_token, target);
     else
@@ -191,34 +207,45 @@ static void relay_metrics(struct call *c) {
 static int get_metrics(struct call *c, struct control *x, struct err *err) {
     (void) err;
     x->request.only_token = true;
-    call_scheduler_then(c, ORLOP__SANDBOX_METHOD__SANDBOX_CONNECT, &x->request.base, relay_metrics);
+    control_call_then(c, ORLOP__SANDBOX_METHOD__SANDBOX_CONNECT, &x->request.base, relay_metrics);
+    return 0;
+}
+
+/* The guest has the log, so a paused sandbox cannot show it. */
+static void relay_logs(struct call *c) {
+    const Orlop__SandboxInfo *m = ((struct control *) c->data)->response;
+    char target[80];
+    snprintf(target, sizeof target, "/logs?start=%ju", (uintmax_t) query_number(c, "start", 0));
+    if (str_eq(m->state, "running"))
+        e2b_relay_get(c, m->id, m->access_token, target);
+    else
+        e2b_respond_error(c, 409, "only a running sandbox can show its log");
+}
+
+static int get_logs(struct call *c, struct control *x, struct err *err) {
+    (void) err;
+    x->request.only_token = true;
+    control_call_then(c, ORLOP__SANDBOX_METHOD__SANDBOX_CONNECT, &x->request.base, relay_logs);
     return 0;
 }
 
 static int create_snapshot(struct call *c, struct control *x, struct err *err) {
     Orlop__SandboxSnapshotRequest q = ORLOP__SANDBOX_SNAPSHOT_REQUEST__INIT;
-    if (e2b_reject_unknown_members(c->body, "name", err) < 0 ||
+    if (read_options(c, x, "name memory", err) < 0 ||
         e2b_read_text(&c->arena, c->body, "name", &q.name, err) < 0)
         return -EINVAL;
     q.request = call_next_request_id(c);
     q.id = x->request.id;
-    call_scheduler_then(c, ORLOP__SANDBOX_METHOD__SANDBOX_SNAPSHOT, &q.base, respond_snapshot);
+    q.without_memory = x->request.without_memory;
+    control_call_then(c, ORLOP__SANDBOX_METHOD__SANDBOX_SNAPSHOT, &q.base, respond_snapshot);
     return 0;
 }
 
 static int list_snapshots(struct call *c, struct control *x, struct err *err) {
     static const Orlop__SandboxTemplateRequest all = ORLOP__SANDBOX_TEMPLATE_REQUEST__INIT;
     (void) x, (void) err;
-    call_scheduler_then(c, ORLOP__SANDBOX_METHOD__SANDBOX_TEMPLATE_LIST, &all.base,
-                        respond_snapshots);
-    return 0;
-}
-
-static int delete_template(struct call *c, struct control *x, struct err *err) {
-    Orlop__SandboxTemplateRequest q = ORLOP__SANDBOX_TEMPLATE_REQUEST__INIT;
-    (void) err;
-    q.name = x->request.id;
-    call_scheduler_then(c, ORLOP__SANDBOX_METHOD__SANDBOX_TEMPLATE_REMOVE, &q.base, respond_empty);
+    control_call_then(c, ORLOP__SANDBOX_METHOD__SANDBOX_TEMPLATE_LIST, &all.base,
+                      respond_snapshots);
     return 0;
 }
 
@@ -233,13 +260,13 @@ struct forks {
 
 static void respond_forks(struct call *c) {
     const struct control *x = c->data;
+    const struct forks *f = x->more;
     json_t *all = need(json_array());
-    for (size_t i = 0; i < x->forks->wanted; i++) {
-        const struct err *err = &x->forks->errors[i];
+    for (size_t i = 0; i < f->wanted; i++) {
+        const struct err *err = &f->errors[i];
         json_t *one =
-            x->forks->made[i]
-                ? json_pack("{s:o}", "sandbox", e2b_sandbox_json(x->forks->made[i], x->domain))
-                : json_pack("{s:o}", "error", error_json(status_of_error(err), err->text));
+            f->made[i] ? json_pack("{s:o}", "sandbox", e2b_sandbox_json(f->made[i], x->domain))
+                       : json_pack("{s:o}", "error", error_json(status_of_error(err), err->text));
         ensure(json_array_append_new(all, one) == 0);
     }
     call_respond(c, 201, all);
@@ -247,7 +274,7 @@ static void respond_forks(struct call *c) {
 
 static void create_forks(struct call *c) {
     const struct control *x = c->data;
-    struct forks *f = x->forks;
+    struct forks *f = x->more;
     Orlop__SandboxCreateRequest q = ORLOP__SANDBOX_CREATE_REQUEST__INIT;
     Orlop__SandboxTemplateRequest removal = ORLOP__SANDBOX_TEMPLATE_REQUEST__INIT;
     q.template_ = removal.name = ((const Orlop__SandboxTemplateInfo *) x->response)->id;
@@ -269,21 +296,21 @@ static void create_forks(struct call *c) {
 
 static int fork_sandbox(struct call *c, struct control *x, struct err *err) {
     Orlop__SandboxSnapshotRequest q = ORLOP__SANDBOX_SNAPSHOT_REQUEST__INIT;
-    x->forks = need(arena_alloc(&c->arena, sizeof *x->forks));
-    x->forks->wanted = 1;
+    struct forks *f = x->more = need(arena_alloc(&c->arena, sizeof *f));
+    f->wanted = 1;
     if (read_options(c, x, "timeout count", err) < 0 ||
-        e2b_read_number(c->body, "count", FORKS_MAX, &x->forks->wanted, err) < 0)
+        e2b_read_number(c->body, "count", FORKS_MAX, &f->wanted, err) < 0)
         return -EINVAL;
     q.request = call_next_request_id(c);
     q.id = x->request.id;
     q.temporary = true;
-    call_scheduler_then(c, ORLOP__SANDBOX_METHOD__SANDBOX_SNAPSHOT, &q.base, create_forks);
+    control_call_then(c, ORLOP__SANDBOX_METHOD__SANDBOX_SNAPSHOT, &q.base, create_forks);
     return 0;
 }
 
 /* --- routing --- */
 
-/* Each path may also begin with "/v2". */
+/* Each path may also begin with "/v2" or "/v3". */
 static const struct {
     const char *method, *pattern;
     control_handler *handler;
@@ -291,6 +318,7 @@ static const struct {
     {"POST", "/sandboxes", create_sandbox},
     {"GET", "/sandboxes", list_sandboxes},
     {"GET", "/sandboxes/*/metrics", get_metrics},
+    {"GET", "/sandboxes/*/logs", get_logs},
     {"GET", "/sandboxes/*", list_sandboxes},
     {"DELETE", "/sandboxes/*", kill_sandbox},
     {"POST", "/sandboxes/*/connect", connect_sandbox},
@@ -301,31 +329,59 @@ static const struct {
     {"POST", "/sandboxes/*/snapshots", create_snapshot},
     {"PUT", "/sandboxes/*/network", update_network},
     {"GET", "/snapshots", list_snapshots},
-    {"DELETE", "/templates/*", delete_template},
+    {"GET", "/templates", templates_list},
+    {"POST", "/templates", builds_create},
+    {"GET", "/templates/aliases/*", templates_find_alias},
+    {"POST", "/templates/tags", templates_assign_tags},
+    {"DELETE", "/templates/tags", templates_remove_tags},
+    {"GET", "/templates/*/tags", templates_list_tags},
+    {"GET", "/templates/*/files/*", builds_offer_upload},
+    {"POST", "/templates/*/builds/*", builds_start},
+    {"GET", "/templates/*/builds/*/status", builds_get_status},
+    {"DELETE", "/templates/*", templates_delete},
 };
 
 static const char *unversioned_path(const struct http_request *r) {
-    return http_path(r) + (str_starts(http_path(r), "/v2/") ? strlen("/v2") : 0);
+    const char *path = http_path(r);
+    return path + (str_starts(path, "/v2/") || str_starts(path, "/v3/") ? strlen("/v2") : 0);
 }
 
 bool e2b_is_control_call(const struct http_request *r) {
     return http_header(r, "X-API-Key") || str_starts(unversioned_path(r), "/sandboxes");
 }
 
-static control_handler *find_handler(struct call *c) {
-    for (size_t i = 0; i < array_len(routes); i++) {
-        *c->name = 0;
-        if (str_eq(routes[i].method, http_method(c->http)) &&
-            endpoint_matches(routes[i].pattern, unversioned_path(c->http), c->name) &&
-            (!strchr(c->name, '/') || routes[i].handler == delete_template))
-            return routes[i].handler;
+/* A "*" stands for one segment of the path. The ID of a snapshot in E2B can contain a slash, so one at the end of a DELETE
+ * stands for the rest. */
+static bool match_route(struct call *c, const char *pattern, struct control *x) {
+    const bool deletes = str_eq(http_method(c->http), "DELETE");
+    const char *path = unversioned_path(c->http);
+    size_t n = 0;
+    for (; *pattern; pattern++) {
+        if (*pattern != '*') {
+            if (*pattern != *path++) return false;
+            continue;
+        }
+
+        const size_t len = strcspn(path, deletes && !pattern[1] ? "" : "/");
+        if (!len) return false;
+        x->args[n] = need(arena_strndup(&c->arena, path, len));
+        str_make_printable(x->args[n++], "");
+        path += len;
     }
+    if (!*path && n) x->request.id = x->args[0];
+    return !*path;
+}
+
+static control_handler *find_handler(struct call *c, struct control *x) {
+    for (size_t i = 0; i < array_len(routes); i++)
+        if (str_eq(routes[i].method, http_method(c->http)) && match_route(c, routes[i].pattern, x))
+            return routes[i].handler;
     return NULL;
 }
 
 static int dispatch_control(struct call *c, struct control *x, struct err *err) {
     const char *text = http_body(c->http);
-    control_handler *handler = find_handler(c);
+    control_handler *handler = find_handler(c, x);
     if (!handler)
         return err_say(err, -ENOSYS,
                        "Orlop does not support %.10s %.100s; see `orlop help sandboxes`",
@@ -334,8 +390,6 @@ static int dispatch_control(struct call *c, struct control *x, struct err *err) 
                     : json_object();
     if (!json_is_object(c->body))
         return err_say(err, -EINVAL, "the body must be a JSON object without NUL characters");
-    str_make_printable(c->name, "");
-    x->request.id = c->name;
     derive_sandbox_domain(http_header(c->http, "Host"), x->domain);
     return handler(c, x, err);
 }

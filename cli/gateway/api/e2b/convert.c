@@ -6,11 +6,13 @@
 
 #include "cli/core/cli.h"
 #include "cli/gateway/api/http_auth.h"
+#include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/model/sandbox.h"
 
 #define ALL_ADDRESSES "0.0.0.0/0"
-#define DAEMON_VERSION "0.6.4" /* the SDK enables its features by E2B's version number */
 #define MEMORY_LOST_KEY "orlop.memory_lost"
+#define FILES_LOST_KEY "orlop.files_lost_since"
 
 /* --- members --- */
 
@@ -71,6 +73,20 @@ int e2b_read_text(struct arena *a, const json_t *body, const char *name, char **
     return r;
 }
 
+int e2b_read_texts(struct arena *a, const json_t *body, const char *name, char ***ret,
+                   size_t *ret_n, struct err *err) {
+    json_t *list;
+    if (read_member(body, name, JSON_ARRAY, &list, err) < 0) return -EINVAL;
+    *ret_n = json_array_size(list);
+    *ret = need(arena_alloc(a, (*ret_n + 1) * sizeof **ret));
+    for (size_t i = 0; i < *ret_n; i++) {
+        const char *text = json_string_value(json_array_get(list, i));
+        if (!text) return err_say(err, -EINVAL, "`%s` must be a list of strings", name);
+        (*ret)[i] = need(arena_strdup(a, text));
+    }
+    return 0;
+}
+
 int e2b_read_timeout(const json_t *body, uint64_t *ret_ms, struct err *err) {
     uint64_t seconds = 0;
     int r = e2b_read_number(body, "timeout", INT32_MAX, &seconds, err);
@@ -102,38 +118,22 @@ static int read_pairs(struct arena *a, const json_t *body, const char *name, Orl
 
 /* --- requests --- */
 
-/* An egress policy lists only what is allowed. */
-static int read_deny_out_list(const json_t *rules, Orlop__SandboxNetwork *n, struct err *err) {
-    json_t *list;
-    if (read_member(rules, "denyOut", JSON_ARRAY, &list, err) < 0) return -EINVAL;
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        const char *entry = json_string_value(json_array_get(list, i));
-        n->deny_others |= entry && str_eq(entry, ALL_ADDRESSES);
-    }
-    if (n->deny_others || !json_array_size(list)) return 0;
-    return err_say(err, -EINVAL,
-                   "Orlop supports `denyOut` only with " ALL_ADDRESSES
-                   "; list the exceptions in `allowOut`");
-}
-
 /* OUTER has `allow_internet_access`, and RULES (may be NULL) the lists. */
 static int read_network(struct arena *a, const json_t *outer, const json_t *rules,
                         Orlop__SandboxNetwork **ret, struct err *err) {
     Orlop__SandboxNetwork *n = *ret = new_message(a, &orlop__sandbox_network__descriptor);
     bool internet = true;
-    json_t *list;
     if (e2b_read_flag(outer, "allow_internet_access", &internet, err) < 0 ||
-        read_member(rules, "allowOut", JSON_ARRAY, &list, err) < 0)
+        e2b_read_texts(a, rules, "allowOut", &n->allow, &n->n_allow, err) < 0 ||
+        e2b_read_texts(a, rules, "denyOut", &n->deny, &n->n_deny, err) < 0)
         return -EINVAL;
+    for (size_t i = 0; i < n->n_allow; i++)
+        if (!*n->allow[i]) return err_say(err, -EINVAL, "`allowOut` must list addresses and names");
+
     n->deny_others = !internet;
-    n->allow = need(arena_alloc(a, (json_array_size(list) + 1) * sizeof *n->allow));
-    for (; n->n_allow < json_array_size(list); n->n_allow++) {
-        const char *entry = json_string_value(json_array_get(list, n->n_allow));
-        if (str_empty(entry))
-            return err_say(err, -EINVAL, "`allowOut` must list addresses and names");
-        n->allow[n->n_allow] = need(arena_strdup(a, entry));
-    }
-    return read_deny_out_list(rules, n, err);
+    for (size_t i = 0; i < n->n_deny; i++) n->deny_others |= str_eq(n->deny[i], ALL_ADDRESSES);
+    if (n->deny_others) n->n_deny = 0;
+    return 0;
 }
 
 int e2b_read_network_update(struct arena *a, json_t *body, Orlop__SandboxNetwork **ret,
@@ -174,7 +174,9 @@ int e2b_parse_create_request(struct arena *a, json_t *body, Orlop__SandboxCreate
         read_pairs(a, body, "metadata", &s->metadata, &s->n_metadata, err) < 0 ||
         read_pairs(a, body, "envVars", &s->environment, &s->n_environment, err) < 0 ||
         read_member(body, "network", JSON_OBJECT, &network, err) < 0 ||
-        e2b_reject_unknown_members(network, "allowOut denyOut allowPublicTraffic", err) < 0 ||
+        e2b_reject_unknown_members(network, "allowOut denyOut allowPublicTraffic maskRequestHost",
+                                   err) < 0 ||
+        e2b_read_text(a, network, "maskRequestHost", &s->request_host, err) < 0 ||
         e2b_read_flag(network, "allowPublicTraffic", &public_ports, err) < 0 ||
         read_network(a, body, network, &s->network, err) < 0)
         return -EINVAL;
@@ -182,9 +184,33 @@ int e2b_parse_create_request(struct arena *a, json_t *body, Orlop__SandboxCreate
     return read_lifecycle(body, s, err);
 }
 
+int e2b_read_recipe(struct arena *a, const json_t *body, Orlop__SandboxRecipe **ret,
+                    struct err *err) {
+    Orlop__SandboxRecipe *r = *ret = new_message(a, &orlop__sandbox_recipe__descriptor);
+    json_t *steps;
+    if (read_member(body, "steps", JSON_ARRAY, &steps, err) < 0) return -EINVAL;
+    r->steps = need(arena_alloc(a, (json_array_size(steps) + 1) * sizeof *r->steps));
+    while (r->n_steps < json_array_size(steps)) {
+        const json_t *given = json_array_get(steps, r->n_steps);
+        Orlop__SandboxStep *step = new_message(a, &orlop__sandbox_step__descriptor);
+        r->steps[r->n_steps++] = step;
+        if (e2b_read_text(a, given, "type", &step->type, err) < 0 ||
+            e2b_read_texts(a, given, "args", &step->args, &step->n_args, err) < 0 ||
+            e2b_read_text(a, given, "filesHash", &step->files_hash, err) < 0)
+            return err_wrap(err, -EINVAL, "step %zu", r->n_steps);
+    }
+    return 0;
+}
+
 /* --- responses --- */
 
-static json_t *time_json(int64_t unix_ms) {
+json_t *e2b_texts_json(char *const *texts, size_t n) {
+    json_t *list = need(json_array());
+    for (size_t i = 0; i < n; i++) (void) json_array_append_new(list, json_string(texts[i]));
+    return list;
+}
+
+json_t *e2b_time_json(int64_t unix_ms) {
     char date[sizeof "1970-01-01T00:00:00"] = "";
     struct tm tm;
     if (gmtime_r(&(time_t){unix_ms / 1000}, &tm))
@@ -196,7 +222,7 @@ const char *e2b_state(const Orlop__SandboxInfo *m) {
     return *m->app || str_eq(m->state, "starting") ? "running" : "paused";
 }
 
-/* The protocol has no field for a resume that has lost the memory. */
+/* The protocol has no field for a resume that has lost the memory, or for lost files. */
 static json_t *metadata_json(const Orlop__SandboxInfo *m) {
     json_t *all = need(json_object());
     for (size_t i = 0; i < m->settings->n_metadata; i++) {
@@ -205,17 +231,20 @@ static json_t *metadata_json(const Orlop__SandboxInfo *m) {
     }
     if (*m->memory_lost)
         (void) json_object_set_new(all, MEMORY_LOST_KEY, json_string(m->memory_lost));
+    if (m->files_lost_since_unix_ms)
+        (void) json_object_set_new(all, FILES_LOST_KEY, e2b_time_json(m->files_lost_since_unix_ms));
     return all;
 }
 
 static json_t *network_json(const Orlop__SandboxSettings *s) {
     const Orlop__SandboxNetwork *n = s->network;
-    json_t *allowed = n && n->n_allow ? need(json_array()) : NULL;
-    for (size_t i = 0; allowed && i < n->n_allow; i++)
-        (void) json_array_append_new(allowed, json_string(n->allow[i]));
-    return json_pack("{s:o*, s:o*, s:b}", "allowOut", allowed, "denyOut",
-                     n && n->deny_others ? json_pack("[s]", ALL_ADDRESSES) : NULL,
-                     "allowPublicTraffic", !s->private_ports);
+    json_t *allowed = n && n->n_allow ? e2b_texts_json(n->allow, n->n_allow) : NULL;
+    json_t *denied = n && n->deny_others ? json_pack("[s]", ALL_ADDRESSES)
+                     : n && n->n_deny    ? e2b_texts_json(n->deny, n->n_deny)
+                                         : NULL;
+    return json_pack("{s:o*, s:o*, s:b, s:s*}", "allowOut", allowed, "denyOut", denied,
+                     "allowPublicTraffic", !s->private_ports, "maskRequestHost",
+                     *s->request_host ? s->request_host : NULL);
 }
 
 json_t *e2b_sandbox_json(const Orlop__SandboxInfo *m, const char *domain) {
@@ -225,9 +254,9 @@ json_t *e2b_sandbox_json(const Orlop__SandboxInfo *m, const char *domain) {
         "{s:s, s:s, s:s, s:s, s:s, s:s, s:o, s:o, s:s, s:I, s:I, s:I, s:o, s:b, s:o, s:{s:s, s:b}, "
         "s:[], s:s*, s:s*}",
         "sandboxID", m->id, "templateID", m->template_, "alias", m->template_, "clientID", "orlop",
-        "envdVersion", DAEMON_VERSION, "domain", domain, "startedAt", time_json(m->created_unix_ms),
-        "endAt", time_json(m->deadline_unix_ms), "state", e2b_state(m), "cpuCount",
-        (json_int_t) ((m->cpu_millis + 999) / 1000), "memoryMB",
+        "envdVersion", E2B_DAEMON_VERSION, "domain", *m->domain ? m->domain : domain, "startedAt",
+        e2b_time_json(m->created_unix_ms), "endAt", e2b_time_json(m->deadline_unix_ms), "state",
+        e2b_state(m), "cpuCount", (json_int_t) ((m->cpu_millis + 999) / 1000), "memoryMB",
         (json_int_t) (m->memory_bytes >> 20), "diskSizeMB", (json_int_t) (m->disk_bytes >> 20),
         "metadata", metadata_json(m), "allowInternetAccess",
         !s->network || !s->network->deny_others, "network", network_json(s), "lifecycle",
@@ -237,6 +266,10 @@ json_t *e2b_sandbox_json(const Orlop__SandboxInfo *m, const char *domain) {
 }
 
 json_t *e2b_snapshot_json(const Orlop__SandboxTemplateInfo *m) {
-    return need(json_pack("{s:s, s:[s*]}", "snapshotID", *m->name ? m->name : m->id, "names",
-                          *m->name ? m->name : NULL));
+    const char *name = *m->name ? m->name : NULL;
+    bool is_default = !m->n_tags;
+    for (size_t i = 0; i < m->n_tags; i++) is_default |= str_eq(m->tags[i], SANDBOX_DEFAULT_TAG);
+    auto_free char *tagged = is_default ? NULL : need(mem_printf("%s:%s", m->name, m->tags[0]));
+    if (tagged) name = tagged;
+    return need(json_pack("{s:s, s:[s*]}", "snapshotID", name ? name : m->id, "names", name));
 }

@@ -13,6 +13,10 @@ void e2b_relay(struct call *c);
 /* Responds to C with the daemon's response to "GET TARGET". */
 void e2b_relay_get(struct call *c, char *id, char *token, const char *target);
 
+/* builds.c. The URL of an upload authorizes it, and its body is streamed. */
+bool e2b_is_archive_upload(const struct http_request *r);
+void e2b_upload_archive(struct call *c);
+
 /* control.c. The handler needs a verified token, and reads the request itself. */
 bool e2b_is_control_call(const struct http_request *r);
 api_handler e2b_handle_control_request;

@@ -118,25 +118,74 @@ static json_t *describe_sandbox(const struct page *p, const void *row) {
     return e2b_sandbox_json(row, p->domain);
 }
 
-void e2b_list_sandboxes(struct call *c, const Orlop__SandboxInfoList *all, const char *domain) {
-    const bool v2 = str_starts(http_path(c->http), "/v2/");
+static bool is_paginated(const struct call *c) {
+    return str_starts(http_path(c->http), "/v2/");
+}
+
+static int read_filter(struct call *c, struct filter *f, struct err *err) {
     const char *metadata = http_query(c->http, "metadata"),
                *after = http_query(c->http, "startedAfter");
-    struct filter f = {.states = v2 ? http_query(c->http, "state") : "running",
-                       .template = http_query(c->http, "template")};
+    *f = (struct filter){.states = is_paginated(c) ? http_query(c->http, "state") : "running",
+                         .template = http_query(c->http, "template")};
+    const int r = metadata ? read_metadata_filter(call_strdup(c, metadata), f, err) : 0;
+    return r == 0 && after ? read_time_filter(after, &f->after_ms, err) : r;
+}
+
+/* Scheduler requests must be UTF-8. */
+static char *copy_valid_text(struct call *c, const char *text) {
+    char *copy = call_strdup(c, text ? text : "");
+    if (!str_is_utf8(copy, strlen(copy))) str_make_printable(copy, "");
+    return copy;
+}
+
+static const char *only_state_of(const struct filter *f) {
+    const bool running = http_auth_list_contains(f->states, "running");
+    if (running == http_auth_list_contains(f->states, "paused")) return "";
+    return running ? "running" : "paused";
+}
+
+int e2b_read_sandbox_page(struct call *c, Orlop__SandboxPage **ret, struct err *err) {
+    const char *order = http_query(c->http, "order"), *limit = http_query(c->http, "limit");
+    Orlop__SandboxPage *p = *ret = need(arena_alloc(&c->arena, sizeof *p));
+    struct filter f;
+    if (read_filter(c, &f, err) < 0) return -EINVAL;
+
+    orlop__sandbox_page__init(p);
+    if (!limit || str_to_u32(limit, PAGE_MAX, &p->limit) < 0)
+        p->limit = is_paginated(c) ? PAGE_MAX : 0;
+    p->newest_first = !order || !str_eq(order, "asc");
+    p->after = copy_valid_text(c, http_query(c->http, "nextToken"));
+    p->state = call_strdup(c, only_state_of(&f));
+    p->template_ = copy_valid_text(c, f.template);
+    p->created_after_unix_ms = f.after_ms;
+    p->metadata = need(arena_alloc(&c->arena, (f.n_metadata + 1) * sizeof *p->metadata));
+    for (; p->n_metadata < f.n_metadata; p->n_metadata++) {
+        Orlop__KeyValue *pair = p->metadata[p->n_metadata] =
+            need(arena_alloc(&c->arena, sizeof *pair));
+        orlop__key_value__init(pair);
+        pair->key = copy_valid_text(c, f.metadata[p->n_metadata].key);
+        pair->value = copy_valid_text(c, f.metadata[p->n_metadata].value);
+    }
+    return 0;
+}
+
+/* A leader of 0.5 ignores the page and sends everything, so it is selected here again. */
+void e2b_list_sandboxes(struct call *c, const Orlop__SandboxInfoList *all, const char *domain) {
     struct page p = {.domain = domain, .describe = describe_sandbox};
+    struct filter f;
     struct err err = {0};
-    if ((metadata && read_metadata_filter(call_strdup(c, metadata), &f, &err) < 0) ||
-        (after && read_time_filter(after, &f.after_ms, &err) < 0)) {
+    if (read_filter(c, &f, &err) < 0) {
         call_fail(c, &err);
         return;
     }
+
+    if (*all->next) http_set_header(c->http, "X-Next-Token", all->next);
     p.items = need(mem_array(all->n_sandboxes + 1, sizeof *p.items));
     for (size_t i = 0; i < all->n_sandboxes; i++) {
         const Orlop__SandboxInfo *m = all->sandboxes[i];
         if (matches_filter(&f, m)) add_item(&p, m->created_unix_ms, m->id, m);
     }
-    respond_with_page(c, &p, v2);
+    respond_with_page(c, &p, is_paginated(c));
     mem_free(p.items);
 }
 

@@ -6,6 +6,8 @@
 #include "cli/gateway/server/call.h"
 #include "sandbox.pb-c.h"
 
+/* What to ask the scheduler for. */
+must_use int e2b_read_sandbox_page(struct call *c, Orlop__SandboxPage **ret, struct err *err);
 void e2b_list_sandboxes(struct call *c, const Orlop__SandboxInfoList *all, const char *domain);
 void e2b_list_snapshots(struct call *c, const Orlop__SandboxTemplateList *all);
 

@@ -35,6 +35,7 @@ struct relay {
     struct timer retry;
     int64_t deadline_ms;
     struct buf up;   /* not yet sent to the guest */
+    size_t host_at;  /* where the Host header belongs in UP; 0: it is there, or not needed */
     struct buf head; /* the response, until its head is complete */
     struct http1_body body;
     unsigned interim;
@@ -112,6 +113,9 @@ static int parse_sandbox_and_credentials(struct call *c, Orlop__SandboxOpenReque
     const bool daemon = q->port == SANDBOX_DAEMON_PORT;
     q->token = copy_utf8_or_empty(
         c, http_header(c->http, daemon ? "X-Access-Token" : TRAFFIC_TOKEN_HEADER));
+    q->runs_code = q->port == SANDBOX_INTERPRETER_PORT && str_ends(http_path(c->http), "/execute");
+    if (q->runs_code)
+        q->access_token = copy_utf8_or_empty(c, http_header(c->http, "X-Access-Token"));
     int r = daemon ? read_signature(c, q, err) : 0;
     if (r == 0 && !*q->id && !*q->signature) r = err_say(err, -ENOKEY, "the URL has no signature");
     return r;
@@ -149,10 +153,11 @@ static void write_request_head(struct call *c, struct relay *x) {
     else
         buf_puts(&x->up, http_uri(r));
     buf_puts(&x->up, " HTTP/1.1\r\n");
+    x->host_at = x->up.len;
     http_header_all(r, &headers);
     for (size_t i = 0; i < headers.n; i += 2)
         if (!is_hop_by_hop(headers.v[i]) && !strpbrk(headers.v[i + 1], "\r\n") &&
-            !http_auth_list_contains("X-API-Key X-Access-Token " TRAFFIC_TOKEN_HEADER,
+            !http_auth_list_contains("Host X-API-Key X-Access-Token " TRAFFIC_TOKEN_HEADER,
                                      headers.v[i]))
             buf_printf(&x->up, "%s: %s\r\n", headers.v[i], headers.v[i + 1]);
     x->chunked = http_header(r, "Transfer-Encoding") != NULL;
@@ -162,6 +167,30 @@ static void write_request_head(struct call *c, struct relay *x) {
     if (!x->chunked && length) buf_printf(&x->up, "Content-Length: %s\r\n", length);
     buf_puts(&x->up, x->wants_upgrade ? "Connection: Upgrade\r\nUpgrade: websocket\r\n\r\n"
                                       : "Connection: close\r\n\r\n");
+}
+
+/* MASK is the sandbox's setting, which is known only once the guest has connected. */
+static void insert_host_header(struct call *c, struct relay *x, const char *mask) {
+    static const char variable[] = "${PORT}";
+    const char *host = http_header(c->http, "Host");
+    const bool is_masked = *mask && targets_non_daemon_port(x);
+    struct buf whole;
+    if (!x->host_at) return;
+    buf_init(&whole, BUFFER_BYTES);
+    buf_add(&whole, x->up.data, x->host_at);
+
+    if (host && !strpbrk(host, "\r\n"))
+        buf_printf(&whole, "%s: %s\r\n", is_masked ? "X-Forwarded-Host" : "Host", host);
+    if (is_masked) {
+        buf_puts(&whole, "Host: ");
+        for (const char *at; (at = strstr(mask, variable)) != NULL; mask = at + strlen(variable))
+            buf_printf(&whole, "%.*s%u", (int) (at - mask), mask, x->open.port);
+        buf_printf(&whole, "%.*s\r\n", (int) strcspn(mask, "\r\n"), mask);
+    }
+
+    buf_add(&whole, x->up.data + x->host_at, x->up.len - x->host_at);
+    buf_fini(&x->up);
+    x->up = whole;
 }
 
 /* Returns false if reading from the client must pause. */
@@ -256,19 +285,12 @@ static void relay_port_headers(struct call *c, const struct http1_head *h, bool 
     http_set_header(c->http, "Content-Security-Policy", "sandbox");
 }
 
-static int read_status(const struct http1_head *h, uint32_t *ret) {
-    char digits[4];
-    if (!str_starts(h->line, "HTTP/1.") || strlen(h->line) < strlen("HTTP/1.1 200"))
-        return -EBADMSG;
-    snprintf(digits, sizeof digits, "%.3s", h->line + strlen("HTTP/1.1 "));
-    return str_to_u32(digits, 599, ret) < 0 || *ret < 100 ? -EBADMSG : 0;
-}
-
 static int begin_response(struct call *c, const struct http1_head *h) {
     struct relay *x = c->data;
     const bool daemon = x->open.port == SANDBOX_DAEMON_PORT;
     uint32_t status;
-    if (read_status(h, &status) < 0 || http1_body_init(&x->body, h, true) < 0) return -EBADMSG;
+    if (http1_parse_status(h, &status) < 0 || http1_body_init(&x->body, h, true) < 0)
+        return -EBADMSG;
     if (status < 200 && (status != 101 || !x->wants_upgrade))
         return x->interim++ < INTERIM_RESPONSES_MAX ? 0 : -EBADMSG;
     if (daemon)
@@ -351,6 +373,7 @@ static void on_guest_message(struct call *c, const uint8_t *body, size_t len) {
     const Orlop__PortForwardData *m =
         arena_unpack(&a, &orlop__port_forward_data__descriptor, body, len);
     if (m && !x->connected) {
+        insert_host_header(c, x, m->request_host);
         on_guest_connected(c, m->tenant);
     } else if (!m || (m->data.len && relay_response(c, (char *) m->data.data, m->data.len) < 0)) {
         fail_relay(c, 502, "the sandbox's response is not valid HTTP");
@@ -364,6 +387,25 @@ static void on_guest_message(struct call *c, const uint8_t *body, size_t len) {
 
 static void open_stream(void *ctx);
 
+/* The SDK recognizes these two sentences. */
+static void respond_unreachable(struct call *c, const struct err *err) {
+    const struct relay *x = c->data;
+    const bool is_running = err->code == -ECONNREFUSED;
+    if (http_has_responded(c->http)) {
+        http_abort_connection(c->http);
+        return;
+    }
+
+    json_t *text = is_running ? json_string("The sandbox is running but port is not open")
+                   : strstr(err->text, "was not found")
+                       ? json_string(err->text)
+                       : json_sprintf("The sandbox was not found: %s", err->text);
+    call_respond(
+        c, 502,
+        need(json_pack("{s:i, s:o?, s:s, s:o*}", "code", 502, "message", text, "sandboxId",
+                       x->open.id, "port", is_running ? json_integer(x->open.port) : NULL)));
+}
+
 /* To the SDK, 502 means that the sandbox is not running, so a transient error must have another status. */
 static void on_guest_closed(struct call *c, const struct err *err) {
     struct relay *x = c->data;
@@ -376,7 +418,7 @@ static void on_guest_closed(struct call *c, const struct err *err) {
     else if (passing)
         fail_relay(c, 503, *err->text ? err->text : "the connection to the sandbox was lost");
     else if (code == ENOENT || code == ENODATA || code == ECONNREFUSED)
-        fail_relay(c, 502, err->text);
+        respond_unreachable(c, err);
     else
         call_fail(c, err);
 }

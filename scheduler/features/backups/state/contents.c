@@ -264,12 +264,14 @@ static void add_referenced_backup(Orlop__BackupInfo *info, uint64_t number) {
 static void summarize_catalog(struct contents *c) {
     const Orlop__BackupCatalog *m = c->catalog;
     size_t n_uploads = 1;
-    for (size_t i = 0; i < m->n_apps; i++) n_uploads += m->apps[i]->n_uploads;
+    for (size_t i = 0; i < backup_catalog_count_all(m); i++)
+        n_uploads += backup_catalog_app_or_batch(m, i)->n_uploads;
     m->info->uses = arena_alloc(c->arena, n_uploads * sizeof *m->info->uses);
-    for (size_t i = 0; m->info->uses && i < m->n_apps; i++) {
-        const Orlop__BackupApp *app = m->apps[i];
+    for (size_t i = 0; m->info->uses && i < backup_catalog_count_all(m); i++) {
+        const Orlop__BackupApp *app = backup_catalog_app_or_batch(m, i);
         m->info->bytes += app->status->bytes;
-        if (app->n_uploads) PB_LIST_ADD(c->arena, m->info, apps, app->status->app);
+        if (app->n_uploads && !pb_list_has(m->info->apps, m->info->n_apps, app->status->app))
+            PB_LIST_ADD(c->arena, m->info, apps, app->status->app);
         for (size_t k = 0; k < app->n_uploads; k++)
             add_referenced_backup(m->info, backup_number_of_upload(app, app->uploads[k]));
     }

@@ -7,9 +7,11 @@
 #include "proto/model/microvm.h"
 #include "proto/model/state_version.h"
 #include "scheduler/features/images/state/local_images.h"
+#include "scheduler/features/sandboxes/state/table.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/features/snapshots/state/selection.h"
 #include "scheduler/features/snapshots/state/snaps.h"
+#include "scheduler/state/rows.h"
 
 enum { BACKUP_TEXT_MAX = 640, COVERAGE_LINES_MAX = 1000 };
 
@@ -76,6 +78,14 @@ static void list_if_excluded(struct arena *a, const struct state *s, const Orlop
                 backup_printf(a, "%s on node %s: %s", data_describe(e, what), e->node, reason));
 }
 
+static size_t count_unkept_paused_sandboxes(const struct state *s) {
+    const Orlop__Sandbox *m;
+    size_t n = 0;
+    for (size_t i = 0; (m = rows_next(&s->sandboxes, &i));)
+        n += m->phase == SANDBOX_PAUSED && !sandbox_tenant_keeps_files(s, m->tenant);
+    return n;
+}
+
 void coverage_list_omitted(struct arena *a, const struct state *s,
                            const Orlop__BackupRecord *record, Orlop__BackupStatus *out) {
     auto_data_list struct data_list data = {0};
@@ -92,11 +102,11 @@ void coverage_list_omitted(struct arena *a, const struct state *s,
     if (running_sandboxes)
         PB_LIST_ADD(a, out, not_covered,
                     backup_printf(a, "running sandboxes: %zu", running_sandboxes));
-    const size_t saved_sandboxes = snaps_sum_usage(s, "").all.of_sandboxes;
-    if (saved_sandboxes)
-        PB_LIST_ADD(
-            a, out, not_covered,
-            backup_printf(a, "paused sandboxes and sandbox snapshots: %zu", saved_sandboxes));
+    const size_t paused_sandboxes = count_unkept_paused_sandboxes(s);
+    if (paused_sandboxes)
+        PB_LIST_ADD(a, out, not_covered,
+                    backup_printf(a, "paused sandboxes of tenants without --keep-sandboxes: %zu",
+                                  paused_sandboxes));
     for (size_t i = 0; out->n_not_covered < COVERAGE_LINES_MAX && i < record->n_notes; i++)
         PB_LIST_ADD_WORD(a, out, not_covered, record->notes[i]);
     if (out->n_not_covered >= COVERAGE_LINES_MAX) PB_LIST_ADD_WORD(a, out, not_covered, "and more");

@@ -36,5 +36,13 @@ enum { BACKUP_SIZE_MAX = 32 };
 const char *backup_format_size(uint64_t bytes, char buf[static BACKUP_SIZE_MAX]);
 /* NULL: the backup does not have APP. */
 Orlop__BackupApp *backup_catalog_find_app(const Orlop__BackupCatalog *c, const char *app);
+/* The apps of C, followed by its batches of sandbox disks. */
+static inline size_t backup_catalog_count_all(const Orlop__BackupCatalog *c) {
+    return c->n_apps + c->n_sandbox_disks;
+}
+static inline Orlop__BackupApp *backup_catalog_app_or_batch(const Orlop__BackupCatalog *c,
+                                                            size_t i) {
+    return i < c->n_apps ? c->apps[i] : c->sandbox_disks[i - c->n_apps];
+}
 
 #endif

@@ -11,6 +11,7 @@
 #include "proto/base/subpath.h"
 #include "proto/model/constraint.h"
 #include "proto/model/microvm.h"
+#include "sandbox_disks.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/state/admission/only_copy.h"
 #include "scheduler/state/data/data_list.h"
@@ -228,6 +229,18 @@ static void plan_app_data(struct restore_plan *p, const Orlop__BackupApp *app) {
                  app->backup);
 }
 
+static void plan_sandbox_disks(struct restore_plan *p, const Orlop__BackupApp *batch) {
+    char size[BACKUP_SIZE_MAX];
+    const Orlop__BackupUpload *u = batch->uploads[0];
+    if (p->source && !data_snapshots_find(p->source->data, batch, u))
+        ADD_LINE(p, warnings, "%s: the repository lacks disks (%zu) from node %s",
+                 batch->status->app, u->n_parts, u->node);
+    else
+        ADD_LINE(p, steps, "%s: restore disks (%zu, %s) on %s", batch->status->app, u->n_parts,
+                 backup_format_size(batch->status->bytes, size),
+                 map_to_replacement_node(p, u->node));
+}
+
 static bool upload_overlaps(const Orlop__BackupUpload *u, const char *name) {
     for (size_t i = 0; *name && i < u->n_parts; i++) {
         const Orlop__SnapPlace *place = u->parts[i]->place;
@@ -443,6 +456,9 @@ static int rewrite_backup_state(struct restore_plan *p, struct err *why) {
         PB_LIST_ADD(p->arena, m->record, apps, status);
         PB_LIST_ADD(p->arena, &restore, apps, c->apps[i]->status->app);
     }
+    for (size_t i = 0; i < c->n_sandbox_disks; i++)
+        if (!pb_list_has(restore.apps, restore.n_apps, c->sandbox_disks[i]->status->app))
+            PB_LIST_ADD(p->arena, &restore, apps, c->sandbox_disks[i]->status->app);
     restore.backup = c->info->number;
     if (p->source) restore.newest = p->source->newest;
     if (p->source) restore.owner = p->source->backups[0]->owner;
@@ -574,6 +590,8 @@ int restore_plan_make(struct restore_plan *p, ProtobufCBinaryData saved, struct 
                  "above are overwritten; no snapshot keeps the replaced data");
     for (size_t i = 0; i < c->n_apps; i++)
         plan_app_data(p, c->apps[i]); /* first, to spread the data */
+    for (size_t i = 0; i < c->n_sandbox_disks; i++) plan_sandbox_disks(p, c->sandbox_disks[i]);
+    sandbox_disks_adjust_state(p->arena, c, p->state);
     r = replace_nodes(p);
     rewrite_apps(p);
     remap_data_and_route_nodes(p);

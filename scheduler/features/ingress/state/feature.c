@@ -27,9 +27,8 @@ static int admit_ingress_write(const struct state *s, Orlop__Entry__WhatCase wha
  * requests for all routes. */
 static bool is_proxy_port(const struct state *s, const Orlop__Port *port) {
     const Orlop__Routing *r = ingress_settings(s)->routing;
-    const bool is_own_port =
-        own_hosts_exist(r) && (port->published == own_route_port(OWN_ROUTE_API) ||
-                               port->published == own_route_port(OWN_ROUTE_WEBHOOKS));
+    const bool is_own_port = own_hosts_exist(r) && port->published >= own_route_port(0) &&
+                             port->published < own_route_port(OWN_ROUTES);
     return r->n_nodes && port->protocol == ORLOP__PORT__PROTOCOL__TCP &&
            (port->published == r->http_port || port->published == r->https_port || is_own_port);
 }

@@ -37,7 +37,8 @@ const Orlop__StoredRouting *ingress_settings(const struct state *s) {
                                    .acme_eab_id = none,
                                    .acme_email = none,
                                    .api_host = none,
-                                   .webhook_host = none};
+                                   .webhook_host = none,
+                                   .sandbox_hosts = none};
     static const Orlop__StoredRouting unsaid = {
         PROTOBUF_C_MESSAGE_INIT(&orlop__stored_routing__descriptor), .routing = &usual,
         .thumbprint = none, .challenge_token = none};

@@ -3,14 +3,24 @@
 
 #include <errno.h>
 
+#include "acme_settings.h"
 #include "proto/base/str.h"
 #include "proto/model/setting_versions.h"
 #include "proto/validate/route.h"
 #include "scheduler/state/members.h"
 #include "scheduler/state/release_claims.h"
 
+#define OPTIONS "--api-host, --webhook-host and --sandbox-domain"
+
+/* A route on a single name below the domain would get that sandbox's requests, with their tokens. */
+static bool is_in_sandbox_domain(const Orlop__Routing *r, const char *host) {
+    const char *domain = strchr(host, '.');
+    return *r->sandbox_hosts && domain && str_eq(domain, r->sandbox_hosts + strlen("*"));
+}
+
 bool own_hosts_include(const Orlop__Routing *r, const char *host) {
-    return *host && (str_eq(host, r->api_host) || str_eq(host, r->webhook_host));
+    return *host && (str_eq(host, r->api_host) || str_eq(host, r->webhook_host) ||
+                     is_in_sandbox_domain(r, host));
 }
 
 bool own_hosts_are_served_on(const struct state *s, const char *node) {
@@ -21,6 +31,10 @@ bool own_hosts_are_served_on(const struct state *s, const char *node) {
 int own_hosts_check(const Orlop__Routing *r, struct err *why) {
     int e = *r->api_host ? route_check_host(r->api_host, why) : 0;
     if (!e && *r->webhook_host) e = route_check_host(r->webhook_host, why);
+    if (!e && *r->sandbox_hosts)
+        e = str_starts(r->sandbox_hosts, "*.")
+                ? route_check_host_pattern(r->sandbox_hosts, why)
+                : err_say(why, -EINVAL, "`sandbox_hosts` must begin with '*.'");
     if (!e && *r->api_host && str_eq(r->api_host, r->webhook_host))
         e = err_say(why, -EINVAL, "the API host also receives webhooks; give only --api-host");
     return e;
@@ -62,8 +76,11 @@ int own_hosts_admit(const struct state *s, const Orlop__Routing *r, struct err *
     if (!own_hosts_exist(r)) return 0;
     int e = gated_check_schedulers(GATED_OWN_ROUTES, s->rules, why);
     if (!e && !*r->acme_server)
+        e = err_say(why, -EINVAL, OPTIONS " need an ACME server for their certificates");
+    if (!e && *r->sandbox_hosts && !acme_settings_can_order(r, r->sandbox_hosts))
         e = err_say(why, -EINVAL,
-                    "--api-host and --webhook-host need an ACME server for their certificates");
+                    "the wildcard certificate of --sandbox-domain needs --dns for that "
+                    "domain; see `orlop help routes`");
 
     /* An older proxy would pass the requests, with their tokens, to a wildcard route. */
     bool is_served = !r->n_nodes;
@@ -73,9 +90,8 @@ int own_hosts_admit(const struct state *s, const Orlop__Routing *r, struct err *
         is_served |= own_hosts_are_served_on(s, r->nodes[i]);
     }
     if (!e && !is_served)
-        e = err_say(
-            why, -EINVAL,
-            "--api-host and --webhook-host need a proxy on a scheduler's node; add one with "
-            "--node");
+        e = err_say(why, -EINVAL,
+                    OPTIONS " need a proxy on a scheduler's node; add one with "
+                            "--node");
     return e;
 }

@@ -9,10 +9,13 @@
 
 /* "": KIND is not published. */
 static inline char *own_host(const Orlop__Routing *r, enum own_route kind) {
-    return kind == OWN_ROUTE_API ? r->api_host : r->webhook_host;
+    char *const hosts[OWN_ROUTES] = {[OWN_ROUTE_API] = r->api_host,
+                                     [OWN_ROUTE_WEBHOOKS] = r->webhook_host,
+                                     [OWN_ROUTE_SANDBOXES] = r->sandbox_hosts};
+    return hosts[kind];
 }
 static inline bool own_hosts_exist(const Orlop__Routing *r) {
-    return *r->api_host || *r->webhook_host;
+    return *r->api_host || *r->webhook_host || *r->sandbox_hosts;
 }
 bool own_hosts_include(const Orlop__Routing *r, const char *host);
 /* Whether the proxy on NODE can serve them, which needs a scheduler there. */

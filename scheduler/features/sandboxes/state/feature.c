@@ -2,6 +2,7 @@
 /* Applies SandboxChange, and stores the tables. The new row decides what becomes of the objects that the old one owned. */
 #include "guard.h"
 #include "proto/model/state_version.h"
+#include "quota.h"
 #include "scheduler/features/snapshots/state/apply_snap.h"
 #include "scheduler/state/apply/apply_internal.h"
 #include "scheduler/state/data/data_inventory.h"
@@ -20,11 +21,13 @@ static int ignore_unless_enomem(int result) {
 
 /* --- owned objects --- */
 
-static int remove_snapshot(struct state *s, char *tenant, char *name) {
+/* Call after the row that owned the snapshot NAME has changed. */
+static int remove_snapshot_if_unowned(struct state *s, char *tenant, char *name) {
     Orlop__SnapRemoveRequest r = ORLOP__SNAP_REMOVE_REQUEST__INIT;
+    const Orlop__Snap *m = sandbox_find_snapshot(s, tenant, name);
     r.tenant = tenant;
     r.name = name;
-    return sandbox_find_snapshot(s, tenant, name)
+    return m && !sandbox_snapshot_is_owned(s, m)
                ? ignore_unless_enomem(apply__snap_remove(s, &r, NULL))
                : 0;
 }
@@ -34,8 +37,8 @@ static int remove_unused_network(struct state *s, char *tenant) {
     Orlop__NetworkRemoveRequest r = ORLOP__NETWORK_REMOVE_REQUEST__INIT;
     const struct network *n = state_network_named(s, tenant, name);
     if (!n || !net_definition(n) || !net_definition(n)->isolated ||
-        sandbox_first_id_of_tenant(&s->sandboxes, tenant) ||
-        sandbox_first_id_of_tenant(&s->sandbox_templates, tenant))
+        sandbox_index_of_tenant(s, tenant)->ordered.n ||
+        sandbox_first_template_of_tenant(s, tenant))
         return 0;
     r.tenant = tenant;
     r.name = name;
@@ -102,13 +105,12 @@ static int apply_phase_effects(struct state *s, const Orlop__Sandbox *m) {
 
 /* --- rows --- */
 
-static int check_row_version_and_limits(const struct state *s, const struct map *table,
-                                        const char *tenant, uint64_t has, uint64_t expected,
-                                        struct err *why) {
+static int check_row_version(const struct state *s, const char *tenant, uint64_t has,
+                             uint64_t expected, struct err *why) {
     if (has != expected) return err_say(why, -ESTALE, "the sandbox or template has changed");
     if (*tenant && !state_tenant(s, tenant))
         return err_say(why, -ENOENT, "there is no tenant %.64s", tenant);
-    return has ? 0 : sandbox_check_count(s, table, tenant, why);
+    return 0;
 }
 
 /* Takes ownership of ROW; NULL deletes ID. The caller frees the previous row. */
@@ -123,8 +125,8 @@ static int change_sandbox(struct state *s, const Orlop__SandboxChange *c, struct
     const Orlop__Sandbox *m = c->sandbox;
     Orlop__Sandbox *old = map_get(&s->sandboxes, m->id);
     void *row = NULL;
-    int r =
-        check_row_version_and_limits(s, &s->sandboxes, m->tenant, old ? old->mod : 0, m->mod, why);
+    int r = check_row_version(s, m->tenant, old ? old->mod : 0, m->mod, why);
+    if (!r && !old && !m->helper) r = sandbox_quota_check(s, m->tenant, why);
     if (!r && !c->remove) r = row_new(&m->base, ROW_BUDGET_BYTES, "a sandbox", &row, why);
     if (!r) r = deploy_sandbox_app(s, c, why);
     if (r < 0) {
@@ -132,40 +134,63 @@ static int change_sandbox(struct state *s, const Orlop__SandboxChange *c, struct
         return r;
     }
     if (row) ((Orlop__Sandbox *) row)->mod = s->applied_idx;
-    if (replace_row(&s->sandboxes, m->id, row) < 0) return -ENOMEM;
+    if (replace_row(&s->sandboxes, m->id, row) < 0 || sandbox_index_replace(s, old, row) < 0)
+        return -ENOMEM;
     r = c->remove ? remove_unused_network(s, m->tenant) : apply_phase_effects(s, m);
-    if (!r && old && (c->remove || !str_eq(old->snapshot, m->snapshot)))
-        r = remove_snapshot(s, old->tenant, old->snapshot);
+    if (!r && old) r = remove_snapshot_if_unowned(s, old->tenant, old->snapshot);
+    if (!r && old) r = remove_snapshot_if_unowned(s, old->tenant, old->last_pause);
     row_free(old);
     return r;
 }
 
-static int remove_template(struct state *s, const char *id) {
-    Orlop__SandboxTemplate *t = map_get(&s->sandbox_templates, id);
-    if (!t) return 0;
-    map_del(&s->sandbox_templates, t->id);
-    int r = remove_snapshot(s, t->tenant, t->snapshot);
-    row_free(t);
+/* T (NULL: none) replaces the template ID, whose snapshots are removed unless T has them too. */
+static int put_template(struct state *s, const char *id, const Orlop__SandboxTemplate *t,
+                        struct err *why) {
+    Orlop__SandboxTemplate *old = map_get(&s->sandbox_templates, id);
+    void *row = NULL;
+    int r = t ? row_new(&t->base, ROW_BUDGET_BYTES, "a sandbox template", &row, why) : 0;
+    if (row) ((Orlop__SandboxTemplate *) row)->mod = s->applied_idx;
+    if (!r) r = replace_row(&s->sandbox_templates, id, row);
+    if (r < 0 || !old) return r;
+
+    r = remove_snapshot_if_unowned(s, old->tenant, old->snapshot);
+    if (!r && old->warming) r = remove_snapshot_if_unowned(s, old->tenant, old->warming->snapshot);
+    for (size_t i = 0; !r && i < old->n_warm; i++)
+        r = remove_snapshot_if_unowned(s, old->tenant, old->warm[i]->snapshot);
+    row_free(old);
     return r;
+}
+
+/* OLD has the name of T. It is removed with its last tag. */
+static int take_tags_from(struct state *s, const Orlop__SandboxTemplate *old,
+                          const Orlop__SandboxTemplate *t) {
+    size_t n;
+    char *const *tags = sandbox_template_tags(old, &n);
+    auto_free char **left = mem_array(n, sizeof *left);
+    Orlop__SandboxTemplate next = *old;
+    if (!left) return -ENOMEM;
+
+    next.tags = left;
+    next.n_tags = 0;
+    for (size_t i = 0; i < n; i++)
+        if (!sandbox_template_has_tag(t, tags[i])) left[next.n_tags++] = tags[i];
+    return next.n_tags == n ? 0 : put_template(s, old->id, next.n_tags ? &next : NULL, NULL);
 }
 
 static int change_template(struct state *s, const Orlop__SandboxChange *c, struct err *why) {
-    const Orlop__SandboxTemplate *t = c->template_;
-    Orlop__SandboxTemplate *old = map_get(&s->sandbox_templates, t->id);
-    void *row = NULL;
-    int r = check_row_version_and_limits(s, &s->sandbox_templates, t->tenant, old ? old->mod : 0,
-                                         t->mod, why);
+    const Orlop__SandboxTemplate *t = c->template_, *other;
+    const Orlop__SandboxTemplate *old = map_get(&s->sandbox_templates, t->id);
+    int r = check_row_version(s, t->tenant, old ? old->mod : 0, t->mod, why);
+    if (!r && !old) r = sandbox_quota_check_template(s, t->tenant, why);
+    if (!r) r = put_template(s, t->id, c->remove ? NULL : t, why);
     if (r < 0) return r;
-    if (c->remove)
-        return remove_template(s, t->id) < 0 ? -ENOMEM : remove_unused_network(s, t->tenant);
-    r = row_new(&t->base, ROW_BUDGET_BYTES, "a sandbox template", &row, why);
-    if (r < 0) return r;
-    ((Orlop__SandboxTemplate *) row)->mod = s->applied_idx;
-    const Orlop__SandboxTemplate *namesake =
-        t->capturing ? NULL : sandbox_template_lookup(s, t->tenant, t->name, NULL);
-    if (replace_row(&s->sandbox_templates, t->id, row) < 0) return -ENOMEM;
-    if (namesake && namesake != old) r = remove_template(s, namesake->id);
-    row_free(old);
+    if (c->remove) return remove_unused_network(s, t->tenant);
+    if (t->incomplete || !*t->name) return 0;
+
+    for (size_t i = 0; !r && (other = rows_next(&s->sandbox_templates, &i));)
+        if (str_eq(other->name, t->name) && str_eq(other->tenant, t->tenant) &&
+            !other->incomplete && !str_eq(other->id, t->id))
+            r = take_tags_from(s, other, t);
     return r;
 }
 
@@ -209,6 +234,7 @@ static int load_sandboxes(struct state *s, const Orlop__Snapshot *snapshot, stru
     for (size_t i = 0; !r && all && i < all->n_sandboxes; i++) {
         const Orlop__Sandbox *m = all->sandboxes[i];
         r = m->settings ? load_row(&s->sandboxes, m->id, m->program, &m->base, why) : -EINVAL;
+        if (!r) r = sandbox_index_replace(s, NULL, map_get(&s->sandboxes, m->id));
     }
     for (size_t i = 0; !r && all && i < all->n_templates; i++) {
         const Orlop__SandboxTemplate *t = all->templates[i];
@@ -218,6 +244,7 @@ static int load_sandboxes(struct state *s, const Orlop__Snapshot *snapshot, stru
 }
 
 static void free_sandboxes(struct state *s) {
+    sandbox_index_free(s);
     rows_fini(&s->sandboxes, row_free);
     rows_fini(&s->sandbox_templates, row_free);
 }
@@ -235,20 +262,32 @@ static int clamp_deadlines(struct state *s) {
     return 0;
 }
 
+/* The restored state has no swaps, so the run would start without the files of its snapshot. */
+static int abandon_start(struct state *s, Orlop__Sandbox *m) {
+    const struct task *t = sandbox_task(s, m);
+    if (!*m->origin || (t && t->status.state == ORLOP__TASK_STATE__RUNNING)) return 0;
+    m->phase = *m->snapshot ? SANDBOX_PAUSED : SANDBOX_REMOVING;
+    m->moving = false;
+    m->deadline_unix_ms = s->now_ms;
+    return sandbox_index_replace(s, m, m);
+}
+
 /* Deadlines may have been extended since the backup, so their owners get time to do it again. */
-static int extend_deadlines(struct state *s, struct replaced_state *old) {
+static int adapt_to_restore(struct state *s, struct replaced_state *old) {
     Orlop__Sandbox *m;
     (void) old;
-    for (size_t i = 0; (m = rows_next(&s->sandboxes, &i));)
+    for (size_t i = 0; (m = rows_next(&s->sandboxes, &i));) {
         if (m->phase == SANDBOX_RUNNING && m->deadline_unix_ms < s->now_ms + RESTORE_GRACE_MS)
             m->deadline_unix_ms = s->now_ms + RESTORE_GRACE_MS;
+        if (m->phase == SANDBOX_STARTING && abandon_start(s, m) < 0) return -ENOMEM;
+    }
     return 0;
 }
 
 /* A sandbox's egress policy depends on whether its tenant has one. */
 static void resend_sandbox_tasks(struct state *s) {
     const Orlop__Sandbox *m;
-    for (size_t i = 0; (m = rows_next(&s->sandboxes, &i));) {
+    for (size_t i = 0; (m = sandbox_index_next_active(s, &i));) {
         struct task *t = sandbox_task(s, m);
         if (t) state__touch_task(s, t);
     }
@@ -272,9 +311,10 @@ static int check_disk_exists(const struct task *t, struct err *why) {
 
 static int check_tenant_has_no_sandboxes(const struct state *s, const char *tenant,
                                          struct err *why) {
-    const char *id = sandbox_first_id_of_tenant(&s->sandboxes, tenant);
-    if (id) return state_tenant_in_use(why, tenant, "sandboxes", "sandbox rm", id);
-    id = sandbox_first_id_of_tenant(&s->sandbox_templates, tenant);
+    const struct tenant_sandboxes *own = sandbox_index_of_tenant(s, tenant);
+    if (own->ordered.n)
+        return state_tenant_in_use(why, tenant, "sandboxes", "sandbox rm", own->ordered.v[0]->id);
+    const char *id = sandbox_first_template_of_tenant(s, tenant);
     return id ? state_tenant_in_use(why, tenant, "sandbox templates", "sandbox template rm", id)
               : 0;
 }
@@ -286,7 +326,7 @@ const struct state_feature sandboxes_state = {
     .load = load_sandboxes,
     .fini = free_sandboxes,
     .entry_owner = sandbox_entry_owner,
-    .backup_restored = extend_deadlines,
+    .backup_restored = adapt_to_restore,
     .tenant_changing = resend_sandbox_tasks,
     .clamp_times = clamp_deadlines,
     .check_task_data = check_disk_exists,

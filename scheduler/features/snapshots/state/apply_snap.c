@@ -48,6 +48,20 @@ static int check_memory_nodes(const struct state *s, const Orlop__Snap *m, struc
     return 0;
 }
 
+/* A sandbox's row has its definition. Its snapshot only has to hold the image, so thousands can share one manifest. */
+static int store_image_of_sandbox(struct state *s, const Orlop__App *manifest,
+                                  char ret[static SNAPS_DIGEST_MAX]) {
+    Orlop__Service d = ORLOP__SERVICE__INIT, *services[] = {&d};
+    Orlop__App app = ORLOP__APP__INIT;
+    app.name = d.name = manifest->services[0]->name;
+    app.tenant = manifest->tenant;
+    app.services = services;
+    app.n_services = d.replicas = 1;
+    d.image = manifest->services[0]->image;
+    d.image_digest = manifest->services[0]->image_digest;
+    return snaps__store_manifest(s, &app, ret);
+}
+
 static int add_snap(struct state *s, const Orlop__EntrySnapAdd *e, struct err *why) {
     char key[TENANT_FULL_MAX], digest[SNAPS_DIGEST_MAX];
     const Orlop__Snap *old;
@@ -60,7 +74,10 @@ static int add_snap(struct state *s, const Orlop__EntrySnapAdd *e, struct err *w
     if (!r) r = snaps_quota_check(s, e, NULL, why);
     for (struct expiry_cursor at = {0}; !r && (old = snaps_quota_next_expired(s, e, &at));)
         r = remove_snap(s, old);
-    if (!r) r = snaps__store_manifest(s, e->manifest, digest);
+    if (!r)
+        r = snaps_quota_is_of_store(s, e->snap) && e->manifest->n_services == 1
+                ? store_image_of_sandbox(s, e->manifest, digest)
+                : snaps__store_manifest(s, e->manifest, digest);
     if (r < 0) return r;
     Orlop__Snap m = *e->snap;
     m.manifest = digest;

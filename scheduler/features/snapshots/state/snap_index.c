@@ -61,7 +61,9 @@ int snap_index_replace(struct snap_index *x, const char *key, const Orlop__Snap 
 
 void snaps_use_add(struct snaps_use *sum, struct snaps_use more) {
     sum->snaps += more.snaps;
-    sum->of_sandboxes += more.of_sandboxes;
+    sum->of_sandboxes.snaps += more.of_sandboxes.snaps;
+    sum->of_sandboxes.state_bytes += more.of_sandboxes.state_bytes;
+    sum->of_sandboxes.file_bytes += more.of_sandboxes.file_bytes;
     sum->swaps += more.swaps;
     sum->state_bytes += more.state_bytes;
     sum->file_bytes += more.file_bytes;
@@ -69,7 +71,9 @@ void snaps_use_add(struct snaps_use *sum, struct snaps_use more) {
 
 static void subtract(struct snaps_use *sum, struct snaps_use less) {
     sum->snaps -= less.snaps;
-    sum->of_sandboxes -= less.of_sandboxes;
+    sum->of_sandboxes.snaps -= less.of_sandboxes.snaps;
+    sum->of_sandboxes.state_bytes -= less.of_sandboxes.state_bytes;
+    sum->of_sandboxes.file_bytes -= less.of_sandboxes.file_bytes;
     sum->swaps -= less.swaps;
     sum->state_bytes -= less.state_bytes;
     sum->file_bytes -= less.file_bytes;

@@ -18,8 +18,11 @@ enum snap_subset {
 
 struct snaps_use {
     size_t snaps, swaps, state_bytes;
-    size_t of_sandboxes; /* among SNAPS */
     uint64_t file_bytes;
+    struct {
+        size_t snaps, state_bytes;
+        uint64_t file_bytes;
+    } of_sandboxes; /* their part of the above */
 };
 
 /* Starts zeroed. KEY is a row's key in the table. */

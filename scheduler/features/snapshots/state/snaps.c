@@ -140,6 +140,22 @@ struct snaps_uses snaps_sum_usage(const struct state *s, const char *of) {
     return u;
 }
 
+static void leave_out_sandboxes(struct snaps_use *use) {
+    use->snaps -= use->of_sandboxes.snaps;
+    use->state_bytes -= use->of_sandboxes.state_bytes;
+    use->file_bytes -= use->of_sandboxes.file_bytes;
+    memset(&use->of_sandboxes, 0, sizeof use->of_sandboxes);
+}
+
+struct snaps_uses snaps_sum_limited_usage(const struct state *s, const char *of) {
+    struct snaps_uses u = snaps_sum_usage(s, of);
+    if (s->rules < RULES_SANDBOX_RECIPES) return u;
+    leave_out_sandboxes(&u.own);
+    leave_out_sandboxes(&u.tenants);
+    leave_out_sandboxes(&u.all);
+    return u;
+}
+
 bool snaps_is_former_disk_of(const char *holder, const char *node) {
     return str_starts(holder, node) && holder[strlen(node)] == '/';
 }
@@ -289,10 +305,13 @@ int snaps__queue_node_for_gc(struct state *s, const char *node) {
 }
 
 static struct snaps_use use_of_snap(Orlop__Snap *row) {
-    return (struct snaps_use){.snaps = 1,
-                              .of_sandboxes = row->of_sandbox != 0,
-                              .state_bytes = row_usage(row)->bytes,
-                              .file_bytes = snaps_file_bytes(row)};
+    struct snaps_use use = {
+        .snaps = 1, .state_bytes = row_usage(row)->bytes, .file_bytes = snaps_file_bytes(row)};
+    if (!row->of_sandbox) return use;
+    use.of_sandboxes.snaps = use.snaps;
+    use.of_sandboxes.state_bytes = use.state_bytes;
+    use.of_sandboxes.file_bytes = use.file_bytes;
+    return use;
 }
 
 static int charge_snap(struct snaps *t, Orlop__Snap *row) {

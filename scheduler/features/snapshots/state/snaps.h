@@ -53,6 +53,8 @@ struct snaps_uses {
     struct snaps_use own, tenants, all;
 };
 struct snaps_uses snaps_sum_usage(const struct state *s, const char *of);
+/* The same, without the snapshots of sandboxes, which have limits of their own. */
+struct snaps_uses snaps_sum_limited_usage(const struct state *s, const char *of);
 /* The memory charged for a tenant's decoded MANIFEST (may be NULL), beyond its packed size. */
 size_t snaps_manifest_overhead_bytes(const Orlop__App *manifest);
 /* The size of the tenant's revision that W will keep for an undo. It is charged from the start. */

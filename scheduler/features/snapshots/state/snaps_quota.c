@@ -87,8 +87,13 @@ uint64_t snaps_quota_standby_bytes_left(const struct state *s, const Orlop__Stan
     const Orlop__Tenant *tenant;
     if (check_version_and_find_tenant(s, m->app, &tenant, NULL) < 0) return 0;
     if (!tenant || !tenant->disk_bytes) return UINT64_MAX;
-    const uint64_t used = snaps_sum_usage(s, m->app).own.file_bytes + standby_bytes(s, m->app, m);
+    const uint64_t used =
+        snaps_sum_limited_usage(s, m->app).own.file_bytes + standby_bytes(s, m->app, m);
     return used < tenant->disk_bytes ? tenant->disk_bytes - used : 0;
+}
+
+bool snaps_quota_is_of_store(const struct state *s, const Orlop__Snap *m) {
+    return m->of_sandbox && s->rules >= RULES_SANDBOX_RECIPES;
 }
 
 int snaps_quota_check(const struct state *s, const Orlop__EntrySnapAdd *e, uint64_t *ret_bytes,
@@ -101,7 +106,12 @@ int snaps_quota_check(const struct state *s, const Orlop__EntrySnapAdd *e, uint6
     /* A capture can take hours, during which the tenant may be removed and its name reused. */
     if (tenant && !e->snap->imported && e->snap->moment_unix_ms < tenant->created_unix_ms)
         return err_say(why, -ENOENT, "its tenant has been removed meanwhile");
-    struct snaps_uses u = snaps_sum_usage(s, app);
+    if (snaps_quota_is_of_store(s, e->snap)) {
+        if (ret_bytes) *ret_bytes = tenant && tenant->disk_bytes ? tenant->disk_bytes : UINT64_MAX;
+        return 0;
+    }
+
+    struct snaps_uses u = snaps_sum_limited_usage(s, app);
     u.own.file_bytes += standby_bytes(s, app, NULL);
     size_t going = 0;
     for (struct expiry_cursor at = {0}; (old = snaps_quota_next_expired(s, e, &at));) {
@@ -109,7 +119,7 @@ int snaps_quota_check(const struct state *s, const Orlop__EntrySnapAdd *e, uint6
         u.own.file_bytes -= snaps_file_bytes(old);
     }
     if (tenant && !e->snap->of_sandbox &&
-        u.own.snaps - u.own.of_sandboxes - going >= SNAPS_TENANT_MAX)
+        u.own.snaps - u.own.of_sandboxes.snaps - going >= SNAPS_TENANT_MAX)
         return err_say(
             why, -EDQUOT,
             "tenant %s has %d snapshots, which is the limit: remove some with `orlop snapshot rm`",
@@ -190,7 +200,7 @@ int snaps_quota_check_swap(const struct state *s, const Orlop__SwapBeginRequest 
         !snaps_quota_starts_sandbox(r))
         e = check_undo_quota(s, tenant, r->swap, why);
     if (e < 0) return e;
-    struct snaps_uses u = snaps_sum_usage(s, r->swap->app);
+    struct snaps_uses u = snaps_sum_limited_usage(s, r->swap->app);
     if (!fits_tenant_and_total_limits(r->swap->app, 1, u.own.swaps, u.tenants.swaps, u.all.swaps,
                                       SWAPS_MAX))
         return err_say(

@@ -24,6 +24,9 @@ uint64_t snaps_quota_standby_bytes_left(const struct state *s, const Orlop__Stan
 
 /* Such a swap replaces no data, and the new app already counts towards the disk quota. */
 bool snaps_quota_starts_sandbox(const Orlop__SwapBeginRequest *r);
+/* The snapshots of sandboxes share most of their data, and only a node knows how much. So M is limited by the size of its
+ * tenant's store there (CaptureRequest.store_counts). */
+bool snaps_quota_is_of_store(const struct state *s, const Orlop__Snap *m);
 /* Computes Swap.aside_bytes for the new swap W. */
 uint64_t snaps_quota_undo_bytes(const struct state *s, const Orlop__Swap *w);
 

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "proto/base/str.h"
+#include "proto/model/microvm.h"
 #include "proto/model/template.h"
 #include "quota_disk.h"
 #include "quota_lingering.h"
@@ -62,7 +63,7 @@ static bool counts_declared_volumes(const struct state *s) {
 static void add_app_usage(const struct state *s, struct quota_use *u, const Orlop__App *a,
                           struct quota_stopped stopped) {
     size_t nodes = map_len(&s->nodes);
-    u->apps++;
+    u->apps += s->rules < RULES_SANDBOX_RECIPES || !sandbox_is_app(a);
     for (size_t i = 0; i < a->n_services; i++)
         add_service_usage(s, u, a->services[i], nodes, &stopped);
     for (size_t i = 0; counts_declared_volumes(s) && i < a->n_volumes; i++) {

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "proto/base/str.h"
+#include "proto/model/microvm.h"
 #include "proto/model/state_version.h"
 #include "quota.h"
 #include "scheduler/state/rules.h"
@@ -107,6 +108,7 @@ static int check_pending_removals(const struct state *s, const struct quota_node
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &app);) {
         const struct app *a = app;
         if (!str_eq(a->spec->app->tenant, tenant)) continue;
+        if (s->rules >= RULES_SANDBOX_RECIPES && sandbox_is_app(a->spec->app)) continue;
         apps++;
         for (size_t k = 0; map_next(&a->services, &k, NULL, &svc);)
             removed += ((const struct service *) svc)->removed;

@@ -151,6 +151,8 @@ static int validate_tenant(const Orlop__Tenant *m, struct err *why) {
         (strlen(m->cpuset) >= VALUE_CPUSET_MAX || !value_cpuset_is_within(m->cpuset, m->cpuset)))
         return err_say(why, -EINVAL, "invalid cpuset \"%.40s\": use a list such as 0-2,5, or all",
                        m->cpuset);
+    if (m->paused_ttl_ms > INT32_MAX * UINT64_C(1000))
+        return err_say(why, -EINVAL, "the lifetime of paused sandboxes is too long");
     if (m->n_hosts > ROUTE_TENANT_HOSTS_MAX)
         return err_say(why, -EINVAL, "a tenant has at most %d hosts", ROUTE_TENANT_HOSTS_MAX);
     int r = egress_check(m->egress, why);
@@ -226,6 +228,11 @@ int apply__tenant_set(struct state *s, const Orlop__TenantSetRequest *r, struct 
     Orlop__Tenant m = *r->wanted;
     m.locked = old && old->locked;
     if (s->rules < RULES_TENANT_DEFAULTS) m.default_cpu_millis = m.default_memory_bytes = 0;
+    if (s->rules < RULES_SANDBOX_RECIPES) {
+        m.sandboxes = m.sandbox_templates = 0;
+        m.keep_sandboxes = false;
+        m.paused_ttl_ms = 0;
+    }
     m.created_unix_ms = old ? old->created_unix_ms : s->now_ms;
     tenant_userns_assign(s, old, &m);
     mark_networks_changed(s, m.name);
