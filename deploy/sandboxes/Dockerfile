@@ -1,7 +1,7 @@
 FROM debian:13-slim AS base
 ENV LANG=C.UTF-8
 RUN apt-get update && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
-        ca-certificates curl git iproute2 jq less procps sudo unzip wget xz-utils \
+        ca-certificates curl git iproute2 jq less passwd procps sudo unzip wget xz-utils \
         build-essential nodejs npm python-is-python3 python3-dev python3-pip python3-venv \
     && rm -rf /var/lib/apt/lists/*
 # A sandbox is disposable, so pip may install beside Debian's packages.

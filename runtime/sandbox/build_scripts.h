@@ -40,7 +40,7 @@
     "echo \"$1 ALL=(ALL:ALL) NOPASSWD: ALL\" >\"/etc/sudoers.d/$(echo \"$1\" | tr . _)\"\n"
 
 /* ARCHIVE SOURCE DESTINATION OWNER MODE BASE. SOURCE is a path in the archive, or else a pattern that begins in BASE. A
- * directory stands for its content. */
+ * directory stands for its content. BusyBox's tar does not recognize compression. */
 #define SCRIPT_COPY                                                                                \
     "set -e\n"                                                                                     \
     "from=$1.unpacked/$2 to=$3 owner=$4\n"                                                         \
@@ -52,7 +52,8 @@
     "    mkdir -- \"$1\" && chown -- \"$owner\" \"$1\"\n"                                          \
     "}\n"                                                                                          \
     "mkdir \"$1.unpacked\"\n"                                                                      \
-    "tar -xf \"$1\" -C \"$1.unpacked\"\n"                                                          \
+    "case $(od -An -N2 -tx1 \"$1\") in *'1f 8b') how=-xzf ;; *) how=-xf ;; esac\n"                 \
+    "tar $how \"$1\" -C \"$1.unpacked\"\n"                                                         \
     "[ -e \"$from\" ] || [ -L \"$from\" ] || from=$1.unpacked/$6\n"                                \
     "chown -hR -- \"$owner\" \"$from\"\n"                                                          \
     "[ -z \"$5\" ] || [ -L \"$from\" ] || chmod -R -- \"$5\" \"$from\"\n"                          \

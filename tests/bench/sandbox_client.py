@@ -1,4 +1,4 @@
-"""sandbox_client.py ROUNDS PAUSED: the measurements of tests/bench/sandbox, as one line. Runs in the node's PID namespace."""
+"""sandbox_client.py ROUNDS RECORDS: the measurements of tests/bench/sandbox, as one line. Runs in the node's PID namespace."""
 
 import contextlib
 import fcntl
@@ -14,6 +14,8 @@ import time
 from pathlib import Path
 from statistics import median
 from urllib.parse import urlsplit
+
+from sandbox_records import multiply
 
 GUEST_KIB = 192 << 10
 TUNSETIFF, TAP_FLAGS = 0x400454CA, 0x5002
@@ -33,8 +35,8 @@ def control(method, path, **body):
     return json.loads(text) if text else None
 
 
-def create():
-    return control("POST", "/sandboxes", templateID="base", timeout=3600)
+def create(template="base"):
+    return control("POST", "/sandboxes", templateID=template, timeout=3600)
 
 
 def kill(sandbox):
@@ -58,8 +60,8 @@ def milliseconds(function, *arguments):
     return (time.monotonic() - began) * 1000, result
 
 
-def create_until_output():
-    sandbox = create()
+def create_until_output(template):
+    sandbox = create(template)
     next(event for event in events(sandbox, "echo hello") if "data" in event)
     return sandbox
 
@@ -158,8 +160,8 @@ class BareQemu:
                     os.close(fd)
 
 
-def first_output_ms():
-    ms, sandbox = milliseconds(create_until_output)
+def start_ms(start, template):
+    ms, sandbox = milliseconds(start, template)
     kill(sandbox)
     await_no_qemu()
     return ms
@@ -172,7 +174,8 @@ def command_ms(sandbox, rounds):
     return median(through_api), (long - short) / (4 * rounds)
 
 
-def shared_percent(sandbox):
+def shared_percent():
+    sandbox = create("shared")
     own = qemu_pids()
     forks = control("POST", f"/sandboxes/{sandbox['sandboxID']}/fork", count=10, timeout=3600)
     total = {"Rss": 0, "Pss": 0}
@@ -182,28 +185,55 @@ def shared_percent(sandbox):
             total[key] += int(re.search(rf"^{key}: +(\d+)", mapping, re.M)[1])
     for fork in forks:
         kill(fork["sandbox"])
+    kill(sandbox)
     return 100 - 100 * total["Pss"] / total["Rss"]
 
 
-def main(rounds, most_paused):
+def orlop(*arguments):
+    subprocess.run([os.environ["ORLOP_BUILD"] + "/cli/orlop", *arguments], check=True, stdout=sys.stderr)
+
+
+def costs_with_records(backup, count, rounds):
+    """Of a creation, and of a page from the middle of the list."""
+    Path("records").write_bytes(backup)
+    orlop("restore", "--force", "records")
+    for _ in range(3):  # until the node has loaded the restored state
+        start_ms(create, "base")
+
+    tokens = [""]
+    while token := request("GET", f"/v2/sandboxes?limit=50&nextToken={tokens[-1]}").headers["X-Next-Token"]:
+        tokens.append(token)
+    assert len(tokens) == count // 50
+    page = f"/v2/sandboxes?limit=50&state=paused&nextToken={tokens[len(tokens) // 2]}"
+    turns = [(start_ms(create, "base"), milliseconds(control, "GET", page)[0]) for _ in range(rounds)]
+
+    sandbox = create()
+    print(f"== a pause with {count} records: {milliseconds(control, 'POST', '/sandboxes/' + sandbox['sandboxID'] + '/pause')[0]:.0f} ms", file=sys.stderr)
+    return map(median, zip(*turns, strict=True))
+
+
+def costs_of_growth(rounds, records):
+    os.environ["E2B_API_KEY"] = os.environ["TENANT_KEY"]
+    paused = create()["sandboxID"]
+    control("POST", f"/sandboxes/{paused}/pause")
+    await_no_qemu()
+    orlop("backup", "state", "state.backup")
+    backup = Path("state.backup").read_bytes()
+    return [cost for count in (100, records) for cost in costs_with_records(multiply(backup, paused, count), count, rounds)]
+
+
+def main(rounds, records):
     await_no_qemu()
     sandbox = create()
     bare = BareQemu()
     command, own = command_ms(sandbox, rounds)
-    shared = shared_percent(sandbox)
     kill(sandbox)
+    shared = shared_percent()
     await_no_qemu()
-    turns = [(first_output_ms(), bare.first_output_ms()) for _ in range(rounds)]
-    paused, creation = [], []
-    for count in (10, most_paused):
-        while len(paused) < count:
-            paused.append(create())
-            control("POST", f"/sandboxes/{paused[-1]['sandboxID']}/pause")
-        await_no_qemu()
-        creation.append(median(first_output_ms() for _ in range(rounds)))
-    for sandbox in paused:
-        kill(sandbox)
-    print(*(f"{value:.0f}" for value in (*map(median, zip(*turns, strict=True)), command, own, shared, *creation)))
+
+    turns = [(start_ms(create_until_output, "base"), start_ms(create_until_output, "shared"), bare.first_output_ms()) for _ in range(rounds)]
+    values = (*map(median, zip(*turns, strict=True)), command, own, shared, *costs_of_growth(rounds, records))
+    print(*(f"{value:.1f}" for value in values))
 
 
 main(*map(int, sys.argv[1:]))

@@ -22,7 +22,7 @@ certificate() {
         -keyout "$1.key" -out "$1.crt" 2>/dev/null || fail "openssl req"
 }
 
-# acme_start SECONDS: at $acme, which acme.crt vouches for. Its certificates last so long, and acme-ca.crt is their root.
+# acme_start SECONDS [OPTION...]: at $acme, which acme.crt vouches for. Its certificates last so long, and acme-ca.crt is their root.
 acme=https://acme.test:14000/dir
 acme_start() {
     certificate acme acme.test
@@ -30,7 +30,7 @@ acme_start() {
 {"pebble": {"listenAddress": ":14000", "managementListenAddress": ":15000", "certificate": "acme.crt", "privateKey": "acme.key",
             "httpPort": 80, "tlsPort": 443, "certificateValidityPeriod": $1, "domainBlocklist": ["forbidden.test"]}}
 EOF
-    PEBBLE_VA_NOSLEEP=1 PEBBLE_CHAIN_LENGTH=1 pebble -config pebble.json >pebble.log 2>&1 &
+    PEBBLE_VA_NOSLEEP=1 PEBBLE_CHAIN_LENGTH=1 pebble -config pebble.json "${@:2}" >pebble.log 2>&1 &
     helpers+=($!)
     wait_until 30 curl -sf --cacert acme.crt -o acme-ca.crt https://acme.test:15000/roots/0 || fail "pebble: $(cat pebble.log)"
 }

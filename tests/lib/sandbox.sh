@@ -2,17 +2,28 @@
 # shellcheck shell=bash disable=SC2154 # test_root is set by those
 NODE_PATH=$("$test_root/tests/clients/install" --path)/node_modules
 export NODE_PATH
-if [ ! -d "$NODE_PATH/e2b-2.52" ] || [ "$(node -p 'parseInt(process.versions.node)')" -lt 20 ]; then
+if [ ! -d "$NODE_PATH/e2b-2.62" ] || [ "$(node -p 'parseInt(process.versions.node)')" -lt 20 ]; then
     [ "${CI-}" != true ] || fail "E2B's SDK needs tests/clients/install, and Node.js 20"
     echo "SKIP: E2B's SDK needs tests/clients/install, and Node.js 20"
     exit 77
 fi
 
+# For tests of clusters; microvm_node.sh does this itself.
+require_guests() {
+    if [ ! -x /usr/bin/qemu-system-x86_64 ] || ! ORLOP_MICROVM_KERNEL=$("$test_root/tests/vm/kernel"); then
+        echo "SKIP: there is no qemu-system-x86_64, or no kernel for guests"
+        exit 77
+    fi
+    export ORLOP_MICROVM_KERNEL
+}
+
 # sdk PROGRAM [ARG...]: runs the body of an async function. It sees Sandbox, assert and args.
 sdk() {
-    node -e 'const {Sandbox} = require("e2b-2.52"), assert = require("node:assert/strict"), args = process.argv.slice(1);
+    node -e 'const {Sandbox} = require("e2b-2.62"), assert = require("node:assert/strict"), args = process.argv.slice(1);
         (async () => {'"$1"'})().then(() => process.exit(0), (e) => { console.error(e); process.exit(1); })' "${@:2}"
 }
+
+e2b_cli() { HOME=$test_dir NO_UPDATE_NOTIFIER=1 NO_COLOR=1 "$NODE_PATH/.bin/e2b" "$@"; }
 
 # keep_counter ID: starts a command that answers each line on a FIFO with the next number, which only its memory holds.
 keep_counter() {

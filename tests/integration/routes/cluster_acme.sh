@@ -3,48 +3,16 @@
 # proxies, with a 503 at each step and the leader killed during an order. Then an incomplete chain, a rate limit and foreign challenges.
 . "$(dirname "$0")/../../lib/cluster.sh"
 . "$test_root/tests/lib/routes.sh"
+. "$test_root/tests/lib/dns_zone.sh"
 pebble=$("$test_root/tests/lib/pebble_install" --path)
-for tool in lego /usr/sbin/knotd "$pebble"; do
-    command -v "$tool" >/dev/null || { echo "SKIP: needs $tool"; exit 77; }
-done
+command -v "$pebble" >/dev/null || { echo "SKIP: needs $pebble"; exit 77; }
 names 192.0.2.254 acme.test
-names 192.0.2.4 ns.shop.test
 names 192.0.2.2 a.shop.test shop.test private.lan.shop.test
 names 192.0.2.3 b.shop.test
 cluster_new 3
 on 1 orlop image import "$images/nginx.tar" nginx >/dev/null || fail "import"
 
-tsig=$(openssl rand -base64 32)
-cat >shop.test.zone <<'ZONE'
-@ 1 SOA ns admin 1 60 60 60 1
-@ 1 NS ns
-@ 1 A 192.0.2.2
-ns 1 A 192.0.2.4
-ZONE
-cat >knot.conf <<CONF
-server:
-  listen: 192.0.2.4@53
-  rundir: $PWD
-database:
-  storage: $PWD
-key:
-  - id: lego
-    algorithm: hmac-sha256
-    secret: $tsig
-acl:
-  - id: update
-    key: lego
-    action: update
-zone:
-  - domain: shop.test
-    storage: $PWD
-    acl: update
-CONF
-machine_on 4 # Knot changes a sysctl of its network namespace
-nsenter --target "${holder_of[4]}" --net /usr/sbin/knotd -c knot.conf >knot.log 2>&1 &
-helpers+=($!)
-zone() { /usr/sbin/knotc -c knot.conf zone-read shop.test; }
-wait_until 30 zone || fail "knotd: $(cat knot.log)"
+dns_start
 
 eab_key=zWND-M6eQGHWpSRTPal5eIUYFTu7Eaj_IoguysqZ9wG44nMEtx3MUAsUDkMTQ1w
 certificate acme acme.test

@@ -5,11 +5,7 @@ ORLOP_TEST_PATIENCE=${ORLOP_TEST_PATIENCE:-2}
 . "$(dirname "$0")/../../lib/cluster.sh"
 # shellcheck source=tests/lib/sandbox.sh
 . "$test_root/tests/lib/sandbox.sh"
-if [ ! -x /usr/bin/qemu-system-x86_64 ] || ! ORLOP_MICROVM_KERNEL=$("$test_root/tests/vm/kernel"); then
-    echo "SKIP: there is no qemu-system-x86_64, or no kernel for guests"
-    exit 77
-fi
-export ORLOP_MICROVM_KERNEL
+require_guests
 cd "$test_dir" || exit 1
 
 # Machines 2 and 3 run micro-VMs. The client is on machine 1.

@@ -94,6 +94,12 @@ case_egress_changes_while_it_runs() {
     rules '{"denyOut": ["0.0.0.0/0"], "allowOut": ["api.example.test"]}'
     expect_code 0 fetch api.example.test
     expect_output 1 'bad address' fetch other.test
+    rules '{"denyOut": ["11.0.0.2"]}'
+    expect_code 0 fetch api.example.test
+    expect_output 1 refused fetch 11.0.0.2
+    rules '{"denyOut": ["11.0.0.0/24"], "allowOut": ["11.0.0.1"]}'
+    expect_code 0 fetch 11.0.0.1
+    expect_output 1 refused fetch 11.0.0.3
     rules '{}'
     expect_code 0 orlop tenant update acme --egress any
     expect_code 0 fetch 11.0.0.1
@@ -132,7 +138,7 @@ case_a_failed_pause_loses_nothing() {
 case_example_app() {
     local example=$test_root/deploy/examples/code-runner server
     expect_code 0 orlop -f "$example/compose.yaml" config -q
-    mkdir modules && ln -s "$NODE_PATH/e2b-2.52" modules/e2b && echo "$E2B_API_KEY" >key
+    mkdir modules && ln -s "$NODE_PATH/e2b-2.62" modules/e2b && echo "$E2B_API_KEY" >key
     NODE_PATH=$PWD/modules API_KEY_FILE=key E2B_API_KEY='' node "$example/server.js" &
     server=$!
     # shellcheck disable=SC2064 # the PID is known now
@@ -253,6 +259,81 @@ case_named_kernels() {
     expect_output 3 'lowercase letters' orlop up -d
 }
 
+case_host_header_is_masked() {
+    sdk 'const s = await Sandbox.create("base", {network: {maskRequestHost: "localhost:${PORT}"}, requestTimeoutMs: 600000});
+        await s.files.write("cgi-bin/host", "#!/bin/sh\necho; echo $HTTP_HOST");
+        await s.commands.run("chmod +x cgi-bin/host");
+        const headers = {"E2b-Sandbox-Id": s.sandboxId, "E2b-Sandbox-Port": "8000"};
+        assert.equal(await (await fetch(process.env.E2B_API_URL + "/cgi-bin/host", {headers})).text(), "localhost:8000\n");
+        await s.kill()' || fail "the header"
+}
+
+case_the_interpreter_needs_the_access_token() {
+    sdk 'const s = await Sandbox.connect(args[0]);
+        const status = async (path, token) => (await fetch(process.env.E2B_API_URL + path, {method: "POST",
+            headers: {"E2b-Sandbox-Id": s.sandboxId, "E2b-Sandbox-Port": "49999", "X-Access-Token": token}})).status;
+        for (const path of ["/execute", "/execute?x", "/%65xecute", "/contexts/../execute"]) assert.equal(await status(path, "wrong"), 401, path);
+        assert.equal(await status("/execute", s.envdAccessToken), 502)' "$second" || fail "the token"
+}
+
+case_a_template_is_kept_if_its_successor_is_never_ready() {
+    expect_output 1 'not yet' acme sandbox template create base --image base --memory 192m --start 'exec sleep 1d' \
+        --ready 'echo not yet; false' --timeout 2s
+    expect_output 0 'base .* warm' acme sandbox template ls
+}
+
+case_numbers_are_quotas() {
+    expect_code 0 orlop tenant update acme --sandboxes 2 --sandbox-templates 1
+    expect_code 0 acme sandbox pause "$first"
+    expect_output 1 '--sandboxes' acme sandbox create
+    expect_output 1 '--sandbox-templates' acme sandbox template create more --image base
+    expect_code 0 orlop tenant update acme --sandboxes 100 --sandbox-templates 100
+    expect_memory_kept
+}
+
+case_a_paused_sandbox_expires() {
+    local id
+    id=$(acme sandbox create) || fail "sandbox create"
+    expect_code 0 acme sandbox pause "$id"
+    expect_output 2 'not a time' orlop tenant update acme --paused-ttl soon
+    expect_code 0 orlop tenant update acme --paused-ttl 1s
+    wait_until 60 eval "! output_matches $id acme sandbox ls -q" || fail "it stays: $(acme sandbox ls)"
+    expect_code 0 orlop tenant update acme --paused-ttl never
+    expect_memory_kept
+}
+
+# A guest that changes all of its memory affects neither its siblings nor later sandboxes.
+case_sandboxes_share_memory() {
+    local image
+    expect_code 0 orlop tenant update acme --cpus 6
+    expect_code 0 acme sandbox template create shared --image base --memory 192m --disk 100m --share-memory \
+        --start 'head -c 20M /dev/urandom >/dev/shm/data && md5sum /dev/shm/data >sum' --ready 'test -s sum'
+    sdk 'const patient = {requestTimeoutMs: 600000, timeoutMs: 3600000};
+        const check = async (s) => {
+            assert.equal((await s.getInfo()).metadata["orlop.memory_lost"], undefined);
+            await s.commands.run("md5sum -c sum", patient);
+        };
+        const [changed, sibling] = [await Sandbox.create("shared", patient), await Sandbox.create("shared", patient)];
+        await changed.commands.run("dd if=/dev/urandom of=/dev/shm/data bs=1M count=20 conv=notrunc && md5sum /dev/shm/data >sum", patient);
+        await changed.pause(patient);
+        await changed.connect(patient);
+        const [fork] = await changed.fork(patient);
+        for (const s of [changed, sibling, fork]) await check(s);
+        for (const s of [changed, fork]) await s.kill();
+        await check(await Sandbox.create("shared", patient))' || fail "the guests"
+
+    # The two that are left map one sealed file.
+    for pid in $(pids_of qemu); do find "/proc/$pid/fd" -lname '/memfd:shared-guest*' -print -quit; done >images
+    expect "files" "2 1" "$(wc -l <images) $(xargs stat -Lc %i <images | sort -u | wc -l)"
+    image=$(head -n 1 images)
+    expect_output 1 'not permitted' dd if=/dev/zero of="$image" count=1 conv=notrunc
+    # shellcheck disable=SC2046 # several IDs
+    expect_code 0 acme sandbox rm $(acme sandbox ls -q | grep -v -e "$first" -e "$second")
+    expect_code 0 acme sandbox template rm shared
+    wait_until 60 prints_nothing find "/proc/$(holder agent)/fd" -lname '/memfd:shared-guest*' || fail "the agent keeps the memory"
+    expect_code 0 orlop tenant update acme --cpus 3
+}
+
 # Last, because the restore discards all snapshots.
 case_restore_of_a_backup() {
     backup_local "$test_dir/repository"
@@ -262,8 +343,12 @@ case_restore_of_a_backup() {
     expect_code 0 orlop restore --cluster --force --yes "${repository[@]}"
     [[ $out != *"lost: the disk of micro-VM"* ]] || fail "a false warning: $out"
     eventually '^running$' acme sandbox exec "$second" cat file
-    expect_output 0 'template base is lost' acme sandbox template ls
-    expect_output 1 'create the template again' acme sandbox create
+    # The template's memory is gone. Its ready command holds after a boot too, and it is warmed again.
+    local id
+    id=$(acme sandbox create) || fail "sandbox create"
+    expect "its server" started "$(acme sandbox exec "$id" busybox wget -qO- localhost:8000/log)"
+    expect_code 0 acme sandbox rm "$id"
+    eventually 'base .* warm ' acme sandbox template ls
 }
 
 run_cases "$@"

@@ -110,7 +110,7 @@ void e2b_upload_archive(struct call *c) {
 struct start {
     Orlop__SandboxBuildRequest request;
     Orlop__RegistryLogin *login;
-    Orlop__ImageRef__Ask ask;
+    bool asks_registry, has_tried_other; /* the other place of an image is the cluster */
     const Orlop__ImageInfo *image;
     const Orlop__Empty *nothing;
     struct err failure, removal_failure; /* the build expires if its removal fails */
@@ -167,8 +167,9 @@ static void resolve_image(struct call *c);
 static void on_image_resolved(struct call *c) {
     struct start *s = start_of(c);
     Orlop__ImagePullRequest pull = ORLOP__IMAGE_PULL_REQUEST__INIT;
-    if (!s->image && s->ask == ORLOP__IMAGE_REF__ASK__ALWAYS) {
-        s->ask = ORLOP__IMAGE_REF__ASK__MISSING; /* it may have been imported or built here */
+    if (!s->image && !s->has_tried_other) {
+        s->asks_registry = !s->asks_registry;
+        s->has_tried_other = true;
         resolve_image(c);
         return;
     }
@@ -191,7 +192,8 @@ static void resolve_image(struct call *c) {
     struct start *s = start_of(c);
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     q.name = s->request.image;
-    q.ask = s->ask;
+    q.ask = s->asks_registry ? ORLOP__IMAGE_REF__ASK__ALWAYS : ORLOP__IMAGE_REF__ASK__NEVER;
+    q.known = !s->asks_registry;
     q.login = s->login;
     s->failure = (struct err){0};
     call_try(c, ORLOP__METHOD__IMAGE_RESOLVE, &q, &s->image, &s->failure);
@@ -237,7 +239,7 @@ static int read_start(struct call *c, struct start *s, struct err *err) {
         return err_say(err, -EINVAL, "a build needs either `fromImage` or `fromTemplate`");
 
     if (*q->start && !*q->ready) q->ready = default_ready;
-    s->ask = force ? ORLOP__IMAGE_REF__ASK__ALWAYS : ORLOP__IMAGE_REF__ASK__MISSING;
+    s->asks_registry = force;
     return *q->image ? read_login(c, s, err) : 0;
 }
 
