@@ -18,6 +18,7 @@ struct agent {
     struct bus *bus; /* RPC transport */
     struct image_store *images;
     struct microvm_node microvm;
+    struct timer shared_memory_timer;
     struct net *net;
     struct net_thread *kernel; /* applies network changes to the kernel */
     struct aview *view;        /* applies the network configuration from the leader */

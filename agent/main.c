@@ -139,6 +139,7 @@ static void begin_end(struct process *p) {
     a->core.writer = NULL;
     core_close(&a->core);
     timer_stop(&a->volume_retry);
+    timer_stop(&a->shared_memory_timer);
     timer_stop(&p->check);
     uv_close((uv_handle_t *) &p->sigterm, NULL);
     uv_close((uv_handle_t *) &p->sigint, NULL);

@@ -60,7 +60,7 @@ static int make_sealed_copy(int file, uint64_t bytes) {
 static int find_or_add_image(struct shared_memory *all, const char *key, int file, uint64_t bytes) {
     const struct image *known = map_get(&all->images, key);
     if (known) return known->bytes == bytes ? known->fd : -EINVAL;
-    drop_images(all, true);
+    if (bytes > all->most_bytes - all->bytes) drop_images(all, true);
     if (bytes > all->most_bytes - all->bytes) return -ENOSPC;
 
     auto_fd int fd = make_sealed_copy(file, bytes);

@@ -77,13 +77,29 @@ static void clean_run(void *ctx) {
         billing_record_final_usage(&j->agent->billing, j->spec, j->sandbox, j->cgroup,
                                    j->relayed_bytes);
     j->status = cleanup_attempt(p, j->sandbox, j->cgroup, &j->err);
-    shared_memory_drop_unused(&j->agent->microvm.shared);
+}
+
+static void drop_shared_memory(void *ctx) {
+    shared_memory_drop_unused(&((struct agent *) ctx)->microvm.shared);
+}
+
+static void on_shared_memory_timer(void *ctx) {
+    struct agent *a = ctx;
+    core_queue_job(&a->core, CORE_REMOVALS, "", drop_shared_memory, NULL, a);
+}
+
+/* The next sandbox of a template often follows soon, and then needs no new copy. */
+static void drop_shared_memory_later(struct agent *a) {
+    enum { KEPT_MS = 20000 };
+    if (a->microvm.shared.bytes && !a->core.stop && !timer_active(&a->shared_memory_timer))
+        timer_start(&a->shared_memory_timer, a->core.loop, KEPT_MS, on_shared_memory_timer, a);
 }
 
 static void clean_end(struct clean_job *j) {
     struct agent *a = j->agent;
     a->core.jobs--;
     fd_close(&j->sockets);
+    drop_shared_memory_later(a);
     if (j->status < 0)
         log_warn("task.clean", "sandbox=%s err=\"%s\" next=\"retry\"", j->sandbox, j->err.text);
     core_event(&a->core,

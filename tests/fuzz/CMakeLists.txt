@@ -71,6 +71,8 @@ orlop_fuzz_files(fuzz_acme SOURCES runtime/fetch/acme.c runtime/fetch/acme_clien
   -Wl,--wrap=curl_easy_setopt,--wrap=curl_easy_perform,--wrap=curl_easy_getinfo,--wrap=curl_easy_header,--wrap=poll)
 orlop_fuzz_files(fuzz_sandbox_http SOURCES cli/gateway/api/e2b/stream_frames.c runtime/sandbox/download.c runtime/sandbox/multipart.c
   LIBS orlop_http1)
+orlop_fuzz_files(fuzz_build_variables SOURCES runtime/sandbox/expand.c LIBS orlop_base)
+orlop_fuzz_files(fuzz_ram_stream SOURCES runtime/vm/ram_stream.c LIBS orlop_base)
 orlop_fuzz_files(fuzz_ssh_files SOURCES cli/core/ssh_files.c LIBS orlop_base)
 orlop_fuzz_files(fuzz_build_frames SOURCES cli/operations/build/channel.c LIBS orlop_proto)
 

@@ -330,7 +330,6 @@ case_sandboxes_share_memory() {
     # shellcheck disable=SC2046 # several IDs
     expect_code 0 acme sandbox rm $(acme sandbox ls -q | grep -v -e "$first" -e "$second")
     expect_code 0 acme sandbox template rm shared
-    wait_until 60 prints_nothing find "/proc/$(holder agent)/fd" -lname '/memfd:shared-guest*' || fail "the agent keeps the memory"
     expect_code 0 orlop tenant update acme --cpus 3
 }
 
@@ -356,3 +355,4 @@ expect_code 0 acme sandbox rm "$first" "$second"
 expect_code 0 acme sandbox template rm base
 wait_until 60 orlop tenant rm acme || fail "something is left: $(orlop tenant rm acme 2>&1)"
 expect_empty "QEMU" pids_of qemu
+wait_until 60 prints_nothing find "/proc/$(holder agent)/fd" -lname '/memfd:shared-guest*' || fail "the agent keeps shared memory"
