@@ -28,7 +28,6 @@ NOT_STEPS = {
     "data rm": "it only gives up copies that no service uses",
     "node label": "the app has no placement constraints",
     "tenant create, tenant update, tenant lock, tenant unlock, tenant rm": "the app has a bind mount, so it cannot belong to a tenant",
-    "sandbox template": "the setup of a run with a sandbox uses it",
     "sandbox env": "it only creates a token",
     "token rm, ca revoke, user revoke, dashboard": "they change users' access, and the operator uses the nodes' local sockets",
     "context create, context use, context rm, context export, context import": "they configure remote clients",

@@ -222,7 +222,7 @@ case_restore_of_the_cluster_state() {
 }
 
 case_parallel_creations_fill_the_disk_quota() {
-    local pids=()
+    local pids=() ids id
     small() { orlop --tenant small "$@"; }
     expect_code 0 orlop tenant create small --cpus 3 --memory 2g --disk 320m
     expect_code 0 small sandbox template create base --image base --memory 192m --disk 100m --start true --ready true
@@ -233,8 +233,16 @@ case_parallel_creations_fill_the_disk_quota() {
     done
     wait "${pids[@]}"
     expect "sandboxes within the quota" 3 "$(wc -l <small.ids)"
-    # shellcheck disable=SC2046 # several IDs
-    expect_code 0 small sandbox rm $(<small.ids)
+
+    # Each saves about 90 MiB, and only its own data counts.
+    mapfile -t ids <small.ids
+    for id in "${ids[@]}"; do expect_code 0 small sandbox pause "$id"; done
+    expect_code 0 small sandbox resume "$id"
+    expect_code 0 small sandbox exec "$id" sh -c 'head -c 83886080 /dev/urandom >own'
+    expect_code 0 orlop tenant update small --disk 150m
+    expect_output 1 'quota' small sandbox pause "$id"
+    expect_code 0 small sandbox exec "$id" test -s own
+    expect_code 0 small sandbox rm "${ids[@]}"
     expect_code 0 small sandbox template rm base
 }
 
@@ -307,7 +315,7 @@ case_sandboxes_share_memory() {
     local image
     expect_code 0 orlop tenant update acme --cpus 6
     expect_code 0 acme sandbox template create shared --image base --memory 192m --disk 100m --share-memory \
-        --start 'head -c 20M /dev/urandom >/dev/shm/data && md5sum /dev/shm/data >sum' --ready 'test -s sum'
+        --start 'head -c 20971520 /dev/urandom >/dev/shm/data && md5sum /dev/shm/data >sum' --ready 'test -s sum'
     sdk 'const patient = {requestTimeoutMs: 600000, timeoutMs: 3600000};
         const check = async (s) => {
             assert.equal((await s.getInfo()).metadata["orlop.memory_lost"], undefined);
