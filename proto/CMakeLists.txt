@@ -5,7 +5,7 @@ orlop_protobuf(orlop_pb_keeper keeper.proto)
 orlop_protobuf(orlop_pb_guest guest.proto)
 target_link_libraries(orlop_pb_guest PUBLIC orlop_pb_keeper)
 orlop_protobuf(orlop_pb manifest.proto agent.proto api.proto raft.proto bus.proto build.proto images.proto metrics.proto rpc.proto store.proto
-  backup.proto data.proto history.proto problems.proto programs.proto sandbox.proto snapshot.proto snapshot_api.proto snapshot_pack.proto source.proto team.proto traffic.proto usage.proto variables.proto)
+  backup.proto data.proto fetch_job.proto history.proto preview.proto problems.proto programs.proto sandbox.proto snapshot.proto snapshot_api.proto snapshot_pack.proto source.proto sso.proto syslog.proto team.proto traffic.proto usage.proto variables.proto)
 target_link_libraries(orlop_pb PUBLIC PkgConfig::libprotobuf_c)
 orlop_protobuf(orlop_pb_http http.proto)
 target_link_libraries(orlop_pb_http PUBLIC orlop_pb)

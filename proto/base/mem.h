@@ -6,6 +6,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #include "err.h"
 
@@ -43,7 +44,8 @@ static inline void mem__auto_free(void *p) {
         steal__v_;                                                                                 \
     })
 
-#define container_of(ptr, type, member) ((type *) (void *) ((char *) (ptr) -offsetof(type, member)))
+#define container_of(ptr, type, member)                                                            \
+    ((type *) (void *) ((char *) (uintptr_t) (ptr) -offsetof(type, member)))
 #define array_len(a) (sizeof(a) / sizeof((a)[0]))
 
 #endif

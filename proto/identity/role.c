@@ -14,6 +14,7 @@ static const char *const names[ROLE__COUNT] = {
     [ROLE_TENANT_VIEWER] = "tenant-viewer",
     [ROLE_DEPLOYER] = "deployer",
     [ROLE_SANDBOXES] = "sandboxes",
+    [ROLE_DEVELOPER] = "developer",
 };
 
 enum role role_in_tenant(enum role r) {

@@ -13,6 +13,7 @@ enum role {
     ROLE_TENANT_VIEWER,
     ROLE_DEPLOYER,  /* of one app, named in the member record */
     ROLE_SANDBOXES, /* only for API tokens, which may belong to a tenant */
+    ROLE_DEVELOPER, /* a viewer, and a deployer of the apps named in the member record */
     ROLE__COUNT
 };
 

@@ -105,6 +105,11 @@ enum {
     RULES_VARIABLES = 10,       /* VariableChangeRequest */
     RULES_SOPS_SETTINGS = 10,   /* SourceSettings.sops_values and SourceKeyChangeRequest */
     RULES_ZERO_OOM_SCORE = 10,  /* Service.oom_score_adj_is_zero, not part of a service's hash */
+    RULES_DEVELOPERS = 10,      /* the role "developer", and sign-in */
+    RULES_PREVIEWS = 10,        /* preview.proto */
+    RULES_SYSLOG = 10,          /* SyslogServer */
+    RULES_LOG_SEARCH = 10,      /* nodes read LogsRequest.grep */
+    RULES_INCIDENTS = 10,       /* Problem.cause; the journal has the progress of webhooks */
 
     RULES_NEWEST = 10,
 };

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* orlop-fetch: the sandboxed helper that contacts one registry for the agent (image/fetch_protocol.h), or a webhook
- * receiver (webhook.h) or ACME server (acme.h) for the scheduler. */
+ * receiver (webhook.h), ACME server (acme.h) or JSON API (job.h) for the scheduler. */
 #include <curl/curl.h>
 #include <errno.h>
 #include <signal.h>
@@ -18,6 +18,7 @@
 #include "runtime/confine/confine.h"
 #include "runtime/fetch/acme.h"
 #include "runtime/fetch/bucket.h"
+#include "runtime/fetch/job.h"
 #include "runtime/fetch/lego.h"
 #include "runtime/fetch/serve.h"
 #include "runtime/fetch/settings.h"
@@ -104,14 +105,16 @@ int main(int argc, char *argv[]) {
     int manifest;
     bool webhook = argc == 2 && str_eq(argv[1], "webhook");
     bool acme = argc == 2 && str_eq(argv[1], "acme");
+    bool job = argc == 2 && str_eq(argv[1], "job");
     /* Not dumpable, because the process holds credentials. */
-    if ((argc != 1 && !webhook && !acme) || prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 ||
+    if ((argc != 1 && !webhook && !acme && !job) || prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 ||
         prctl(PR_SET_DUMPABLE, 0) < 0 || !parent_is_connected()) {
         (void) fputs("orlop-fetch is started by `orlop agent`\n", stderr);
         return 2;
     }
     mem_tune_daemon();
     if (webhook) _exit(webhook_serve(HELPER_CONTROL, confine));
+    if (job) _exit(job_serve(HELPER_CONTROL, confine));
     if (acme) return serve_acme();
     if (helper_recv(HELPER_CONTROL, &image, sizeof image, &manifest) <= 0) return 0;
     int r = setup_registry(&registry, &image, &err);

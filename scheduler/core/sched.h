@@ -37,7 +37,7 @@ struct sched_dry_runs {
     int64_t again_ns;      /* earliest time of that tenant's next one */
 };
 
-enum { SCHED_FEATURES_MAX = 24 };
+enum { SCHED_FEATURES_MAX = 32 };
 
 struct sched {
     uv_loop_t *loop;

@@ -421,6 +421,10 @@ struct state {
     struct map usage_accounts, usage_cursors; /* features/usage */
     struct map silences;                      /* features/silences */
     struct map variables;                     /* by app: features/variables */
+    struct map previews, preview_settings;    /* by app: previews.h */
+    Orlop__SyslogServer *syslog;              /* features/syslog; NULL: none */
+    uint64_t syslog_idx;                      /* the log index of its last change */
+    Orlop__SsoSettings *sso;                  /* features/sso; NULL: none */
     struct map sources, source_age_keys;      /* features/sources, as is the next */
     uint8_t source_seed[32];                  /* all zeros: there is none */
     struct derived derived;

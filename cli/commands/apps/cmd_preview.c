@@ -1,0 +1,7 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cli/core/cli.h"
+
+int cmd_preview(struct cli *cli, int argc, char **argv) {
+    (void) cli, (void) argc, (void) argv;
+    return cli_fail(EXIT_USAGE, "not supported");
+}

@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The names that clients and the scheduler use for previews. */
+#ifndef ORLOP_PROTO_MODEL_PREVIEW_H
+#define ORLOP_PROTO_MODEL_PREVIEW_H
+
+/* APP with this suffix stands for all previews of APP, as the owner of variables and of an age key. No app has such a name. */
+#define PREVIEW_ALL_SUFFIX ".previews"
+
+/* Preview.state */
+#define PREVIEW_COPYING "copying"
+#define PREVIEW_READY "ready"
+#define PREVIEW_REMOVING "removing"
+
+#endif

@@ -1,0 +1,4 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "scheduler/state/state_feature.h"
+
+const struct state_feature sso_state = {0};
