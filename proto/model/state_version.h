@@ -108,7 +108,7 @@ enum {
     RULES_DEVELOPERS = 10,      /* the role "developer", and sign-in */
     RULES_PREVIEWS = 10,        /* preview.proto */
     RULES_SYSLOG = 10,          /* SyslogServer */
-    RULES_LOG_SEARCH = 10,      /* nodes read LogsRequest.grep */
+    RULES_LOG_SEARCH = 10,      /* nodes read LogsRequest.grep; SnapshotLostLogs */
     RULES_INCIDENTS = 10,       /* Problem.cause; the journal has the progress of webhooks */
 
     RULES_NEWEST = 10,

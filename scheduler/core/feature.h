@@ -74,10 +74,16 @@ struct feature {
                             Orlop__ServiceStatus *out);
     int (*app_problems)(const struct problem_sink *to, const struct app *a,
                         const struct app_facts *facts);
+    /* True if the feature is going to bring SVC back without an operator. RET then says how and when. */
+    bool (*automatic_recovery)(const struct sched *s, const struct service *svc,
+                               char ret[static ERR_TEXT_MAX]);
     void (*cluster_problems)(struct sched *s, const struct problem_sink *to); /* on the leader */
     /* On the leader: adds to OUT what TENANT ("": an administrator) may see. 0 or -ENOMEM. */
     int (*cluster_status)(const struct sched *s, const char *tenant, struct arena *a,
                           Orlop__ClusterStatus *out);
+    /* On the leader: sets the `errors` of OUT, for the previews of APP ("": all apps). 0 or -ENOMEM. */
+    int (*preview_errors)(const struct sched *s, const char *app, struct arena *a,
+                          Orlop__PreviewList *out);
     /* What blocks an operation that holds the services of APP back (api/blocker.h), or NULL. */
     char *(*app_blocker)(struct describe *d, const char *app);
     /* Why the data of the unsaved task T cannot be saved, or NULL. */

@@ -90,6 +90,10 @@ struct app {
     uint64_t instance; /* this and the rest: app_history.h */
     uint32_t *log_nodes;
     size_t n_log_nodes;
+    struct lost_logs {
+        char *node; /* the last node that was removed with logs of the app; NULL: none */
+        int64_t removed_ms, previous_ms; /* previous: the removal before that one, or 0 */
+    } lost_logs;
     struct {
         char id[33]; /* "": unknown */
         uint64_t revision;

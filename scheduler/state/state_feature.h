@@ -78,6 +78,11 @@ struct state_feature {
     void (*visit_saved_apps)(const struct state *s, void (*visit)(void *ctx, const Orlop__App *app),
                              void *ctx);
 
+    /* --- previews --- */
+
+    /* The row M was created, or has changed its state. Only -ENOMEM is returned. */
+    int (*preview_changed)(struct state *s, const Orlop__Preview *m);
+
     /* --- data on nodes --- */
 
     /* N has lost, or now has, the disk that n->store identifies. */
