@@ -14,6 +14,7 @@
 #include "proto/base/timer.h"
 #include "proto/model/write_outcome.h"
 #include "proto/platform/os.h"
+#include "proto/validate/check.h"
 #include "ssh_transport.h"
 
 enum {
@@ -327,8 +328,21 @@ static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
 
 static const struct bus_stream_ops call_ops = {on_data, NULL, NULL, on_closed};
 
+static char deployed_app[CHECK_NAME_MAX + 1];
+
+void client_set_deployed_app(const char *app) {
+    snprintf(deployed_app, sizeof deployed_app, "%s", app);
+}
+
+static void name_deployed_app(const ProtobufCMessage *request) {
+    const ProtobufCFieldDescriptor *f =
+        protobuf_c_message_descriptor_get_field_by_name(request->descriptor, "deployer_of");
+    if (f) *(char **) ((uintptr_t) request + f->offset) = deployed_app;
+}
+
 int client_request(struct client *c, uint32_t method, const ProtobufCMessage *request,
                    const struct bus_stream_ops *ops, void *ctx, struct bus_stream **ret) {
+    name_deployed_app(request);
     if (!*c->tenant || method == ORLOP__METHOD__RENEW)
         return bus_request_pb(c->conn, method, request, ops, ctx, ret);
     Orlop__ForTenant m = ORLOP__FOR_TENANT__INIT;

@@ -108,6 +108,8 @@ must_use int client_stream(struct client *c, uint32_t method, const ProtobufCMes
                            int (*on_data)(void *ctx, const uint8_t *body, size_t len), void *ctx,
                            struct err *err);
 
+/* From now on, all of this process's requests about images say that they are for APP. A developer's rights depend on that. */
+void client_set_deployed_app(const char *app);
 /* bus_request_pb on the connection, for the tenant that the command line names. */
 must_use int client_request(struct client *c, uint32_t method, const ProtobufCMessage *request,
                             const struct bus_stream_ops *ops, void *ctx, struct bus_stream **ret);

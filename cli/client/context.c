@@ -16,6 +16,7 @@
 #include "proto/base/mem.h"
 #include "proto/identity/identity.h"
 #include "proto/identity/members.h"
+#include "scheduler_list.h"
 
 enum { LIST_BYTES = 1 << 20 };
 
@@ -221,6 +222,21 @@ static bool renew_if_due(struct client *c, const char *dir, const struct identit
     return renewed;
 }
 
+/* The cluster returns its schedulers even to a caller that may not list them. A failure leaves the list as it is. */
+static void learn_of_schedulers(struct client *c, const char *dir, const struct identity *id,
+                                const Orlop__Members *known, struct arena *a) {
+    Orlop__RenewRequest q = ORLOP__RENEW_REQUEST__INIT;
+    const Orlop__RenewAnswer *answer;
+    Orlop__Members merged;
+    q.ca = (char *) (uintptr_t) identity_info(id)->issuer;
+    q.keeps_key = true;
+    const unsigned saved_retry_ms = client_set_retry_ms(c, 0);
+    const int r = client_try(c, ORLOP__METHOD__RENEW, &q, a, &answer, NULL);
+    (void) client_set_retry_ms(c, saved_retry_ms);
+    if (r == 0 && answer->members && scheduler_list_merge(known, answer->members, a, &merged))
+        (void) !members_save(dir, &merged, NULL);
+}
+
 /* MAY_RENEW allows one renewal. With a clock that is far ahead, the new certificate would look
  * expired too. */
 static int open_with_certificate(const char *name, bool may_renew, struct client **ret,
@@ -239,6 +255,7 @@ static int open_with_certificate(const char *name, bool may_renew, struct client
     bool again =
         !r && may_renew && renew_if_due(*ret, dir, id) &&
         identity_info(id)->until_s <= clock_unix_ms() / 1000; /* expired: could only renew */
+    if (!r && !again) learn_of_schedulers(*ret, dir, id, m, &a);
     arena_fini(&a);
     identity_free(id);
     if (!again) return r;

@@ -25,6 +25,9 @@ int client_create_token(struct client *c, const Orlop__Cluster *cluster,
     if (wish->app) q.deploy_app = (char *) (uintptr_t) wish->app;
     /* An older scheduler would ignore the owner. */
     int r = wish->user || wish->app ? client_require_feature(c, GATED_USERS) : 0;
+    q.apps = wish->apps.v;
+    q.n_apps = wish->apps.n;
+    if (!r && str_eq(wish->role, "developer")) r = client_require_feature(c, GATED_DEVELOPERS);
     q.build = wish->build;
     if (!r && q.build) r = client_require_feature(c, GATED_UNPRIVILEGED_BUILDS);
     if (!r) r = client_write(c, ORLOP__METHOD__TOKEN_CREATE, &q);

@@ -16,6 +16,7 @@ struct token_options {
     uint32_t uses; /* 0: any number */
     Orlop__TokenKind kind;
     const char *user, *app; /* its owner, and the app of a deploy token; either may be NULL */
+    struct strv apps;       /* of a developer; borrowed */
     Orlop__BuildPermission *build; /* may be NULL */
 };
 

@@ -356,3 +356,17 @@ json_t *rows_labels_to_string(json_t *value, const struct field_of *of) {
     json_decref(object);
     return all;
 }
+
+json_t *rows_operated_apps(json_t *value, const struct field_of *of) {
+    const json_t *apps = json_object_get(of->row, "apps");
+    const char *app = json_string_value(json_object_get(of->row, "deploy_app"));
+    struct buf b;
+    (void) value;
+    buf_init(&b, 1 << 20);
+    buf_puts(&b, app ? app : "");
+    for (size_t i = 0; i < json_array_size(apps); i++)
+        buf_printf(&b, "%s%s", i ? "," : "", json_string_value(json_array_get(apps, i)));
+    json_t *text = need(json_string(buf_str(&b)));
+    buf_fini(&b);
+    return text;
+}

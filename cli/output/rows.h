@@ -65,6 +65,8 @@ json_t *rows_format_fields(const struct rows *r, json_t *row);
 json_t *rows_sort(json_t *list, const char *key);
 
 /* For struct field.show: */
+/* The app of a deploy token, or those of a developer. */
+json_t *rows_operated_apps(json_t *value, const struct field_of *of);
 json_t *rows_age(json_t *value, const struct field_of *of); /* unix ms: "3 minutes ago" */
 json_t *rows_time(json_t *value,
                   const struct field_of *of); /* the same: "2026-01-31 08:00:00 +0000 UTC" */

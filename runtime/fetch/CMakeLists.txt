@@ -4,8 +4,9 @@ add_library(orlop_fetch_core STATIC address.c auth.c blob.c bucket.c registry_er
 target_link_libraries(orlop_fetch_core PUBLIC orlop_image orlop_base
   PRIVATE orlop_identity PkgConfig::libcurl PkgConfig::jansson PkgConfig::libcrypto PkgConfig::libssl)
 
-add_library(orlop_fetch_jobs STATIC job.c oidc.c pull_requests.c)
-target_link_libraries(orlop_fetch_jobs PUBLIC orlop_fetch_core orlop_arena orlop_pb PkgConfig::jansson)
+add_library(orlop_fetch_jobs STATIC id_token.c job.c oidc.c pull_requests.c)
+target_link_libraries(orlop_fetch_jobs PUBLIC orlop_fetch_core orlop_arena orlop_pb PkgConfig::jansson
+  PRIVATE PkgConfig::cjose PkgConfig::libcrypto)
 
 add_executable(orlop-fetch acme.c acme_client.c lego.c lego_endpoint.c main.c)
 target_link_libraries(orlop-fetch PRIVATE orlop_fetch_jobs orlop_confine orlop_identity

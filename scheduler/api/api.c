@@ -8,6 +8,7 @@
 #include "bearer.h"
 #include "caller.h"
 #include "deployer.h"
+#include "developer.h"
 #include "manifest_rewrite.h"
 #include "problems.pb-c.h"
 #include "proto/base/log.h"
@@ -125,7 +126,8 @@ static void dispatch(struct sched *s, struct bus_stream *stream, const struct me
 }
 
 static void answer_request(struct sched *s, struct bus_stream *stream, const struct method *m,
-                           const struct scope *q) {
+                           const struct scope *admitted) {
+    struct scope confined = *admitted, *q = &confined;
     struct arena arena;
     struct err why = {0};
     struct cpu_budget_work work;
@@ -137,12 +139,13 @@ static void answer_request(struct sched *s, struct bus_stream *stream, const str
     ProtobufCMessage *req = arena_unpack(&arena, m->request, q->body, q->len);
     int r = req ? count_names(req, q->own, &why) : -EBADMSG;
     if (arena.over && q->own) r = arena_error(&arena, "a tenant's request", &why);
+    if (r == 0 && m->need != NEED_NOTHING) r = developer_choose_app(&s->state, m, q, req, &why);
     if (r == 0 && q->looks) redact_request_set_flag(req);
     if (r == 0) r = scope_apply_tenant(q->tenant, req, &arena, &why);
     if (r == 0 && *q->task) r = socket_restrict_request(s, q, req, &arena, &why);
     if (r == 0) caller_set_request_fields(&s->state, q, req);
     if (r == 0) r = manifest_rewrite(&s->state, q, stream, req, &arena, &why);
-    if (r == 0 && q->role == ROLE_DEPLOYER && m->need != NEED_NOTHING)
+    if (r == 0 && (q->role == ROLE_DEPLOYER || *q->deploy_app) && m->need != NEED_NOTHING)
         r = deployer_restrict_request(&s->state, q, req, &arena, &why);
     feature_each (f, before_request)
         if (r == 0 && f->before_request(s, stream, m, q, req, &arena) < 0)
@@ -227,22 +230,27 @@ static int let_in(const struct sched *s, const struct bus_peer *peer, struct sco
     bool wrapped = q->method == ORLOP__METHOD__FOR_TENANT;
     const struct method *m = method_lookup(q->method);
     /* First of all: which tenants there are is nothing for strangers. */
-    int r = roles_check(s, peer, need_of(m, peer->role == ROLE_TENANT_VIEWER), why);
+    const enum roles_need need = developer_may_delegate(&s->state, peer, q->method)
+                                     ? NEED_READ
+                                     : need_of(m, peer->role == ROLE_TENANT_VIEWER);
+    int r = roles_check(s, peer, need, why);
     const unsigned source_rights = deployer_source_rights(peer);
     if (r == 0 && peer->role == ROLE_DEPLOYER && m && m->need != NEED_NOTHING)
-        r = deployer_check_method(q->method, why);
+        r = deployer_check_method(ROLE_DEPLOYER, q->method, why);
     if (r == 0) r = scope_resolve_tenant(s, peer, a, q, why);
     if (r == 0 && wrapped) {
         m = method_lookup(q->method);
         r = roles_check(s, peer, need_of(m, true), why);
     }
     if (r == 0 && m && m->need != NEED_NOTHING) r = roles_check_method(peer->role, q->method, why);
+    if (r == 0 && m && peer->role == ROLE_DEVELOPER) r = developer_check_method(m, q, why);
     if (r < 0) return r;
     if (peer->bears && peer->role && !source_rights && m &&
         m->flow == FLOW_INTERNAL) /* their handlers ask who is at the other end */
         return err_say(why, -EPERM, "API tokens cannot call this method");
     /* Not decoded yet: that takes time, which a tenant beyond its share does not have. */
-    q->looks = m && m->need == NEED_READ && roles_check(s, peer, NEED_WRITE, NULL) < 0;
+    q->looks = m && m->need == NEED_READ &&
+               (peer->role == ROLE_DEVELOPER || roles_check(s, peer, NEED_WRITE, NULL) < 0);
     *ret = m;
     return 0;
 }

@@ -81,6 +81,7 @@ void caller_set_request_fields(const struct state *s, const struct scope *q,
         Orlop__TokenCreateRequest *r = (void *) req;
         r->creator = s->rules >= RULES_USERS ? user : none;
         r->credential = (char *) (uintptr_t) q->credential;
+        r->sign_in_until_unix_ms = users_grant_of(s, q->credential).sign_in_until_ms;
     } else if (req->descriptor == &orlop__app_apply_request__descriptor) {
         Orlop__AppApplyRequest *r = (void *) req;
         r->restricted = false;

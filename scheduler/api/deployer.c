@@ -7,6 +7,7 @@
 #include "build.pb-c.h"
 #include "bus.pb-c.h"
 #include "history.pb-c.h"
+#include "preview.pb-c.h"
 #include "proto/base/image_name.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
@@ -24,6 +25,7 @@ struct deployer {
     const struct state *state;
     char *name;
     const struct app *app; /* NULL: it does not exist */
+    enum role role;
     unsigned rights;
     const Orlop__BuildPermission *build; /* to build without root; NULL: none */
     bool may_use_any_image;
@@ -31,10 +33,14 @@ struct deployer {
     struct err *why;
 };
 
+static const char *holder_name(enum role role) {
+    return role == ROLE_DEVELOPER ? "developer" : "deploy token";
+}
+
 static int restrict_app(const struct deployer *d, char **app) {
     if (**app && !str_eq(*app, d->name))
-        return err_say(d->why, -EPERM, "this deploy token is for app %s, not for %.64s", d->name,
-                       *app);
+        return err_say(d->why, -EPERM, "this %s is for app %s, not for %.64s",
+                       d->role == ROLE_DEPLOYER ? "deploy token" : "request", d->name, *app);
     *app = d->name;
     return 0;
 }
@@ -96,12 +102,14 @@ static int restrict_manifest(const struct deployer *d, Orlop__App *app, const st
     if (!app) return err_say(d->why, -EINVAL, "the request has no app");
     int r = restrict_app(d, &app->name);
     if (r < 0) return r;
-    if (!(d->rights & DEPLOYER_SOURCE) && (!d->app || d->app->removing))
+    const bool may_create = d->rights & DEPLOYER_SOURCE || d->role == ROLE_DEVELOPER;
+    if (!may_create && (!d->app || d->app->removing))
         return err_say(d->why, -EPERM,
                        "app %s does not exist; an administrator must deploy it first", d->name);
     /* Each of these would let the app be removed, or lose its ports. */
     if (app->verification || app->remove_ended || app->ports_at_run)
-        return err_say(d->why, -EPERM, "a deploy token can only deploy Compose files");
+        return err_say(d->why, -EPERM,
+                       "only an administrator can deploy anything but Compose files");
     r = keep_project_directory(d, app);
     if (r < 0 || d->rights & DEPLOYER_APPROVED) return r;
     /* Replacing an administrator's unfinished release could keep a service whose access it revokes. */
@@ -149,7 +157,7 @@ static int restrict_dry_run_request(const struct deployer *d, void *req) {
     const Orlop__DryRunRequest *r = req;
     struct deployer planner = *d;
     planner.may_use_any_image |= (d->rights & DEPLOYER_PLANS) != 0;
-    int e = r->remove ? deployer_check_method(ORLOP__METHOD__APP_REMOVE, d->why) : 0;
+    int e = r->remove ? deployer_check_method(d->role, ORLOP__METHOD__APP_REMOVE, d->why) : 0;
     if (!e && r->apply) e = restrict_apply_request(&planner, r->apply);
     if (!e && r->scale) e = restrict_app(d, &r->scale->app);
     if (!e && r->rollback) e = restrict_app(d, &r->rollback->app);
@@ -172,7 +180,8 @@ static int restrict_import_request(const struct deployer *d, void *req) {
     Orlop__ImageImportRequest *r = req;
     const int e = tag_bind_image_with_app(d, &r->name);
     if (e) return e < 0 ? e : 0;
-    return err_say(d->why, -EPERM, "a deploy token cannot import images; push them to a registry");
+    return err_say(d->why, -EPERM, "a %s cannot import images; push them to a registry",
+                   holder_name(d->role));
 }
 
 /* Uses the credentials of the source, or else those that the app was last deployed with. */
@@ -268,6 +277,49 @@ static int restrict_tag_request(const struct deployer *d, void *req) {
     return r->to ? 0 : err_say(d->why, -ENOMEM, "out of memory");
 }
 
+/* --- sources --------------------------------------------------------------------------------- */
+
+static int refuse_approval(const struct deployer *d) {
+    return err_say(d->why, -EPERM, "only an administrator can approve a commit");
+}
+
+/* A source keeps the base images that an administrator has given it. */
+static int restrict_source_add_request(const struct deployer *d, void *req) {
+    Orlop__SourceSettings *m = ((Orlop__SourceAddRequest *) req)->settings;
+    if (!m) return err_say(d->why, -EINVAL, "the request lacks the source's settings");
+    if (m->allow_build)
+        return err_say(d->why, -EPERM,
+                       "only an administrator can allow builds as root; use --build");
+
+    const Orlop__StoredSource *old = map_get(&d->state->sources, d->name);
+    const Orlop__BuildPermission *allowed =
+        old && old->settings->build ? old->settings->build : d->build;
+    const struct strv images = {.v = allowed->base_images, .n = allowed->n_base_images};
+    for (size_t i = 0; m->build && i < m->build->n_base_images; i++)
+        if (!strv_has(&images, m->build->base_images[i]))
+            return err_say(d->why, -EPERM, "only an administrator can allow the base image %.100s",
+                           m->build->base_images[i]);
+    if (m->build && !(m->build = arena_copy(d->arena, &allowed->base)))
+        return err_say(d->why, -ENOMEM, "out of memory");
+    return restrict_app(d, &m->app);
+}
+
+static int restrict_sync_request(const struct deployer *d, void *req) {
+    Orlop__SourceSyncRequest *r = req;
+    return *r->approve ? refuse_approval(d) : restrict_app(d, &r->app);
+}
+
+static int restrict_promote_request(const struct deployer *d, void *req) {
+    Orlop__SourcePromoteRequest *r = req;
+    return r->approve ? refuse_approval(d) : restrict_app(d, &r->app);
+}
+
+static int restrict_preview_request(const struct deployer *d, void *req) {
+    if (d->rights & DEPLOYER_SOURCE)
+        return err_say(d->why, -EPERM, "a source cannot call this method");
+    return restrict_app_field(d, req);
+}
+
 /* --- the methods ----------------------------------------------------------------------------- */
 
 static const struct deployer_method {
@@ -289,7 +341,6 @@ static const struct deployer_method {
     {ORLOP__METHOD__ROUTE_LIST, restrict_app_field},
     {ORLOP__TRAFFIC_METHOD__CANARY_LIST, restrict_app_field},
     {ORLOP__TRAFFIC_METHOD__CANARY_DECIDE, restrict_app_field},
-    /* Not VARIABLE_CHANGE: a value could add access to the next deployment of an administrator. */
     {ORLOP__VARIABLE_METHOD__VARIABLE_LIST, restrict_app_field},
     {ORLOP__VARIABLE_METHOD__VARIABLE_VALUES, restrict_app_field},
     {ORLOP__METHOD__WHY, restrict_why_request},
@@ -301,18 +352,40 @@ static const struct deployer_method {
     {ORLOP__BUILD_METHOD__BUILD_NODE, restrict_build_node_request},
     {ORLOP__BUILD_METHOD__BUILD_RUN, restrict_build_request},
     {ORLOP__METHOD__IMAGE_TAG, restrict_tag_request},
+    {ORLOP__SOURCE_METHOD__SOURCE_LIST, restrict_app_field},
+    {ORLOP__SOURCE_METHOD__SOURCE_LOGS, restrict_app_field},
+    {ORLOP__PREVIEW_METHOD__PREVIEW_OPEN, restrict_preview_request},
+    {ORLOP__PREVIEW_METHOD__PREVIEW_CLOSE, restrict_preview_request},
+    {ORLOP__PREVIEW_METHOD__PREVIEW_LIST, restrict_app_field},
+    {0},
 };
 
-static const struct deployer_method *find_method(uint32_t method) {
-    for (size_t i = 0; i < array_len(methods); i++)
-        if (methods[i].method == method) return &methods[i];
-    return NULL;
+/* Not for deploy tokens, whose holder is a program: a variable or a source can change what an administrator deploys next. */
+static const struct deployer_method developer_methods[] = {
+    {ORLOP__VARIABLE_METHOD__VARIABLE_CHANGE, restrict_app_field},
+    {ORLOP__SOURCE_METHOD__SOURCE_ADD, restrict_source_add_request},
+    {ORLOP__SOURCE_METHOD__SOURCE_CHANGE, restrict_app_field},
+    {ORLOP__SOURCE_METHOD__SOURCE_SYNC, restrict_sync_request},
+    {ORLOP__SOURCE_METHOD__SOURCE_KEY, restrict_app_field},
+    {ORLOP__SOURCE_METHOD__SOURCE_PROMOTE, restrict_promote_request},
+    {ORLOP__SOURCE_METHOD__SOURCE_PROMOTE_PLAN, restrict_promote_request},
+    {0},
+};
+
+static const struct deployer_method *find_in(const struct deployer_method *m, uint32_t method) {
+    while (m->method && m->method != method) m++;
+    return m->method ? m : NULL;
 }
 
-int deployer_check_method(uint32_t method, struct err *why) {
-    if (find_method(method) || socket__app_allows_method(method)) return 0;
-    return err_say(why, -EPERM,
-                   "a deploy token cannot do this; `orlop help team` says what it can");
+static const struct deployer_method *find_method(enum role role, uint32_t method) {
+    const struct deployer_method *m = find_in(methods, method);
+    return !m && role == ROLE_DEVELOPER ? find_in(developer_methods, method) : m;
+}
+
+int deployer_check_method(enum role role, uint32_t method, struct err *why) {
+    if (find_method(role, method) || socket__app_allows_method(method)) return 0;
+    return err_say(why, -EPERM, "a %s cannot do this; `orlop help team` says what it can",
+                   holder_name(role));
 }
 
 int deployer_restrict_request(const struct state *s, const struct scope *q, ProtobufCMessage *req,
@@ -320,13 +393,14 @@ int deployer_restrict_request(const struct state *s, const struct scope *q, Prot
     const struct deployer d = {.state = s,
                                .name = arena_strdup(a, q->deploy_app),
                                .app = state_app(s, q->deploy_app),
+                               .role = q->role,
                                .rights = q->source_rights,
                                .build = q->build,
                                /* Such a build could read any image. */
                                .may_use_any_image = q->source_rights & DEPLOYER_BUILDS_AS_ROOT,
                                .arena = a,
                                .why = why};
-    const struct deployer_method *m = find_method(q->method);
+    const struct deployer_method *m = find_method(q->role, q->method);
     if (!d.name) return err_say(why, -ENOMEM, "out of memory");
     if (!*d.name) return err_say(why, -EPERM, "this deploy token names no app");
     if (m) return m->narrow ? m->narrow(&d, req) : 0;

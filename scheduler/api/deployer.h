@@ -19,8 +19,8 @@ static inline unsigned deployer_source_rights(const struct bus_peer *p) {
     return p->bears && p->role == ROLE_DEPLOYER ? (unsigned) p->id : 0;
 }
 
-/* -EPERM if no deployer may call METHOD. */
-must_use int deployer_check_method(uint32_t method, struct err *why);
+/* -EPERM unless a deployer or developer, as ROLE says, may call METHOD for its app. */
+must_use int deployer_check_method(enum role role, uint32_t method, struct err *why);
 /* Restricts REQ to Q's app, with memory from A. */
 must_use int deployer_restrict_request(const struct state *s, const struct scope *q,
                                        ProtobufCMessage *req, struct arena *a, struct err *why);

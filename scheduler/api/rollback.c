@@ -20,7 +20,7 @@ static int authorize(const struct sched *s, Orlop__AppApplyRequest *apply, struc
     struct scope caller = *s->scope;
     caller.method = ORLOP__METHOD__APP_APPLY;
     const int r = scope_apply_tenant(caller.tenant, &apply->base, arena, why);
-    if (r < 0 || caller.role != ROLE_DEPLOYER) return r;
+    if (r < 0 || !*caller.deploy_app) return r;
     return deployer_restrict_request(&s->state, &caller, &apply->base, arena, why);
 }
 

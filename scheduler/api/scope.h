@@ -22,7 +22,8 @@ struct scope {
     char local_user[33];            /* the Unix user of a scheduler's own socket, or "" */
     char user[CERT_NAME_MAX + 8];   /* the owner of the caller's credential, "source APP", or "" */
     char credential[CERT_NAME_MAX + 16]; /* as in AuditRecord, or "" */
-    char deploy_app[CERT_NAME_MAX + 1];  /* of a deployer (deployer.h), as are the next two */
+    char deploy_app[CERT_NAME_MAX +
+                    16]; /* the app that the request is confined to (deployer.h), or "" */
     unsigned source_rights;
     const Orlop__BuildPermission *build; /* borrowed from the state; NULL: none */
     uint32_t method;

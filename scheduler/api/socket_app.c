@@ -147,7 +147,7 @@ static int restrict_container(const struct asker *k, char **app, const char *ser
 }
 
 static int refuse(const struct asker *k, const char *what) {
-    if (!k->own) return err_say(k->why, -EPERM, "with a deploy token, %s", what);
+    if (!k->own) return err_say(k->why, -EPERM, "without the role admin, %s", what);
     return err_say(k->why, -EPERM, "service %s has `docker_api: app`: %s", k->own->service->name,
                    what);
 }

@@ -31,6 +31,9 @@ void api__fill_token_info(const struct state *s, const Orlop__StoredToken *t, ch
     m->creator = t->creator;
     m->deploy_app = t->deploy_app;
     m->build = t->build;
+    m->apps = t->apps;
+    m->n_apps = t->n_apps;
+    m->sign_in_until_unix_ms = t->sign_in_until_unix_ms;
     m->kind = t->kind;
     m->uses = t->uses;
     m->used = t->used;

@@ -69,6 +69,9 @@ static int fill_principals(const struct state *s, struct arena *a, Orlop__Cluste
         out->tenant = p->tenant;
         out->user = users_of_principal(p);
         out->deploy_app = p->deploy_app;
+        out->apps = p->apps;
+        out->n_apps = p->n_apps;
+        out->sign_in_until_unix_ms = p->sign_in_until_unix_ms;
         out->build = p->build;
         out->keeps_key = identities_has_pinned_key(p);
     }

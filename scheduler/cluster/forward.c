@@ -91,8 +91,8 @@ static bool passes_rate_limit(struct cluster *c, const struct bus_conn *from, ui
     struct host_ip ip = bus_conn_peer_ip(from);
     char who[HOST_IP_MAX];
     const struct bus_peer peer = bus_conn_peer(from);
-    bool needs_role = method != ORLOP__METHOD__JOIN && method != ORLOP__METHOD__TOKEN_SHOW &&
-                      method != ORLOP__METHOD__TOKEN_EXCHANGE && method != ORLOP__METHOD__TOKEN_END;
+    const struct method *m = method_lookup(method);
+    const bool needs_role = !m || m->need != NEED_NOTHING;
     if (needs_role || peer.bears || peer.uid != (uid_t) -1) return true;
     if (len > BUS_ANON_FRAME_MAX) return false;
     if (method == ORLOP__METHOD__JOIN && join_has_valid_cluster_token(c->sched, body, len))

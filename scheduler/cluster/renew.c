@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "internal.h"
+#include "member_list.h"
 #include "peers.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
@@ -19,6 +20,7 @@
 #include "scheduler/core/roles.h"
 #include "sign.h"
 
+enum { MEMBERS_BUDGET = 64 << 10 };
 enum { NOTE_KEYS_MAX = 2 }; /* the caller's current key and its new one */
 
 struct note {
@@ -155,6 +157,9 @@ static void send_response(const struct sched *s, struct bus_stream *stream,
     m.role = p->role;
     m.time_unix_ms = clock_unix_ms();
     if (cert) m.cert = cert;
+    SCOPED_ARENA(a, MEMBERS_BUDGET);
+    if (s->cluster)
+        m.members = (Orlop__Members *) (uintptr_t) member_list_to_message(s->cluster, &a);
     bus_respond_pb(stream, &m.base);
 }
 

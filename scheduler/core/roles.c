@@ -2,10 +2,12 @@
 #include "roles.h"
 
 #include <errno.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "bus.pb-c.h"
 #include "group.h"
+#include "proto/base/clock.h"
 #include "proto/base/str.h"
 #include "sandbox.pb-c.h"
 #include "scheduler/state/members.h"
@@ -26,8 +28,9 @@ static bool role_has_permission(enum role role, enum roles_need need) {
         [ROLE_ADMIN] = ALL,
         [ROLE_TENANT] = ALL, /* limited to its tenant by api/scope.c */
         [ROLE_TENANT_VIEWER] = 1 << NEED_READ,
-        [ROLE_DEPLOYER] = 1 << NEED_READ | 1 << NEED_WRITE, /* limited by api/deployer.c */
-        [ROLE_SANDBOXES] = ALL,                             /* limited by roles_check_method */
+        [ROLE_DEPLOYER] = 1 << NEED_READ | 1 << NEED_WRITE,  /* limited by api/deployer.c */
+        [ROLE_DEVELOPER] = 1 << NEED_READ | 1 << NEED_WRITE, /* limited by api/developer.c */
+        [ROLE_SANDBOXES] = ALL,                              /* limited by roles_check_method */
     };
     return need == NEED_NOTHING || (has[role] & 1u << need);
 }
@@ -45,6 +48,8 @@ int roles_find_valid_principal(const struct sched *s, const struct bus_peer *p,
     const Orlop__StoredPrincipal *row = identities_find_including_removed(&s->state, p->name);
     if ((!row && !s->ready) || is_rejoined_scheduler(s, p, row))
         return err_say(why, -EAGAIN, "%s is not known to this scheduler yet", p->name);
+    if (row && identities_sign_in_has_ended(row, MAX(clock_unix_ms(), s->state.now_ms)))
+        return err_say(why, -EKEYREVOKED, "the sign-in of %s has ended; sign in again", p->name);
     if (!row || row->removed_unix_ms || row->id != p->id)
         return err_say(why, -EKEYREVOKED,
                        "%s was removed from this cluster; rejoin with a new token",

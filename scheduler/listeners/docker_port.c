@@ -59,7 +59,8 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *stream,
     enum role role = bus_conn_peer(c).role;
     const struct method *m = method_lookup(method), *none = socket_stub_for_denied_method(method);
     bool of_tenant = role == ROLE_TENANT || role == ROLE_TENANT_VIEWER;
-    if (method == ORLOP__METHOD__APP_SPEC && (role == ROLE_VIEWER || role == ROLE_TENANT_VIEWER))
+    if (method == ORLOP__METHOD__APP_SPEC &&
+        (role == ROLE_VIEWER || role == ROLE_TENANT_VIEWER || role == ROLE_DEVELOPER))
         method = ORLOP__METHOD__APP_OUTLINE;
     if (of_tenant && m && none && m->tenants != TENANTS_MAY)
         none->stub(s, stream, NULL);

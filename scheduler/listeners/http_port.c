@@ -113,15 +113,18 @@ static int track_stream_token(struct http_port *p, struct bus_stream *stream, co
     return 0;
 }
 
+/* RENEW is authenticated by the connection's certificate instead. */
+static bool carries_own_credentials(uint32_t method) {
+    const struct method *m = method_lookup(method);
+    return m && m->need == NEED_NOTHING && m->tenants == TENANTS_IGNORED &&
+           method != ORLOP__METHOD__RENEW;
+}
+
 static void on_worker_request(void *ctx, struct bus_conn *c, struct bus_stream *stream,
                               uint32_t method, const uint8_t *body, size_t len) {
     struct http_port *p = ctx;
     bool has_token = method == ORLOP__METHOD__FOR_BEARER;
-    if (!has_token && method != ORLOP__METHOD__TOKEN_SHOW &&
-        method != ORLOP__METHOD__TOKEN_EXCHANGE && method != ORLOP__METHOD__TOKEN_END &&
-        method != ORLOP__SANDBOX_METHOD__SANDBOX_OPEN &&
-        method != ORLOP__SANDBOX_METHOD__SANDBOX_BUILD_UPLOAD &&
-        method != ORLOP__SOURCE_METHOD__SOURCE_HOOK)
+    if (!has_token && !carries_own_credentials(method))
         bus_fail(stream, -ENOKEY, "an API token is required");
     else if (has_token && track_stream_token(p, stream, body, len) < 0)
         bus_fail(stream, -ENOMEM, "out of memory");

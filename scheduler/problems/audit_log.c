@@ -96,7 +96,8 @@ static struct row *row_new(struct audit_log *log, const Orlop__AuditRecord *m) {
 /* No tenant's name contains "@". */
 static const char *group_name(const Orlop__AuditRecord *m) {
     if (str_eq(m->role, AUDIT_ROLE_CONTAINER)) return *m->tenant ? m->tenant : "@containers";
-    if (str_eq(m->role, "deployer")) return "@deployers";
+    if (str_eq(m->role, "deployer") || str_eq(m->role, "developer") || str_eq(m->role, "viewer"))
+        return "@deployers";
     return str_starts(m->role, "tenant") ? m->tenant : "@administrators";
 }
 

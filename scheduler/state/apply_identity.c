@@ -139,6 +139,10 @@ static const Orlop__StoredToken *find_token(const struct state *s, ProtobufCBina
     return t && memcmp(t->hash.data, hash.data, TOKEN_HASH_LEN) == 0 ? t : NULL;
 }
 
+const Orlop__StoredToken *identities_find_token(const struct state *s, const char *id) {
+    return get_row(&s->identities.tokens, id);
+}
+
 bool identities_is_of_older_ca(const struct state *s, const Orlop__StoredToken *t) {
     const Orlop__StoredCa *ca = identities_ca(s);
     if (ca && t->kind && !*ca->joined) return false; /* the first CA is no rotation */
@@ -180,8 +184,10 @@ const Orlop__StoredToken *identities_find_bearer_token(const struct state *s, co
     return t && t->kind && identities_token_is_valid(s, t, now_ms) ? t : NULL;
 }
 
-static bool is_dashboard_token(const Orlop__StoredToken *t) {
-    return t->kind == ORLOP__TOKEN_KIND__TOKEN_LINK || t->kind == ORLOP__TOKEN_KIND__TOKEN_SESSION;
+/* Its user can get another one at any time, so it may be evicted. */
+static bool is_replaceable_token(const Orlop__StoredToken *t) {
+    return t->kind == ORLOP__TOKEN_KIND__TOKEN_LINK ||
+           t->kind == ORLOP__TOKEN_KIND__TOKEN_SESSION || t->sign_in_until_unix_ms;
 }
 
 static void forget_token(struct state *s, const Orlop__StoredToken *t) {
@@ -193,7 +199,7 @@ static void forget_old_tokens(struct state *s) {
     const Orlop__StoredToken *t;
     for (size_t i = 0; (t = identities_next(&s->identities.tokens, &i));)
         if (s->now_ms >
-            t->until_unix_ms + (is_dashboard_token(t) ? 0 : IDENTITIES_ENDED_DAYS * day_ms))
+            t->until_unix_ms + (is_replaceable_token(t) ? 0 : IDENTITIES_ENDED_DAYS * day_ms))
             forget_token(s, t);
 }
 
@@ -212,7 +218,7 @@ struct token_counts identities_count_tokens(const struct state *s, int64_t now_m
     struct token_counts n = {0};
     const Orlop__StoredToken *t;
     for (size_t i = 0; (t = identities_next(&s->identities.tokens, &i));) {
-        if (is_dashboard_token(t) || !identities_token_is_valid(s, t, now_ms)) continue;
+        if (is_replaceable_token(t) || !identities_token_is_valid(s, t, now_ms)) continue;
         n.join += !t->kind;
         n.api += t->kind && !*t->tenant;
         n.of_tenants += t->kind && *t->tenant;
@@ -227,7 +233,7 @@ static int make_room_for_token(struct state *s, const Orlop__StoredToken *next, 
     for (size_t i = 0; (t = identities_next(&s->identities.tokens, &i));) {
         of_tenants += t->kind && *t->tenant;
         if (!shares_token_limit(s, t, next)) continue;
-        if (!evicted && is_dashboard_token(t)) evicted = t;
+        if (!evicted && is_replaceable_token(t)) evicted = t;
         n++;
     }
     const bool tenants_full =
@@ -254,7 +260,10 @@ int identities_admit_token_create(const struct state *s, const Orlop__TokenCreat
         return -EINVAL;
     if (r->build && gated_check_schedulers(GATED_UNPRIVILEGED_BUILDS, s->rules, why) < 0)
         return -ENOTSUP;
-    if (r->build && (!deploys || r->kind))
+    const bool develops = role_of_name(r->role) == ROLE_DEVELOPER;
+    if (develops && gated_check_schedulers(GATED_DEVELOPERS, s->rules, why) < 0) return -ENOTSUP;
+    if (users_check_apps(role_of_name(r->role), r->apps, r->n_apps, why) < 0) return -EINVAL;
+    if (r->build && !develops && (!deploys || r->kind))
         return err_say(why, -EINVAL,
                        "only a deploy token for a context can get the permission to build");
     if (build_permission_check(r->build, why) < 0) return -EINVAL;
@@ -281,6 +290,11 @@ static int check_owner(const struct state *s, const Orlop__TokenCreateRequest *r
     const struct app *a = state_app(s, r->deploy_app);
     if (*r->user && (role == ROLE_NODE || role == ROLE_SCHEDULER))
         return err_say(why, -EINVAL, "a node belongs to no user");
+    if (s->rules >= RULES_DEVELOPERS && r->sign_in_until_unix_ms &&
+        (role == ROLE_NODE || role == ROLE_SCHEDULER))
+        return err_say(
+            why, -EPERM,
+            "a node's certificate would outlast your sign-in; create this token on a node");
     if ((role == ROLE_DEPLOYER) != (*r->deploy_app != '\0'))
         return err_say(why, -EINVAL, "a deploy token has both the role deployer and an app");
     if (role == ROLE_DEPLOYER && (!a || a->removing || a->owner.set))
@@ -300,7 +314,8 @@ static int check_token(const struct state *s, const Orlop__TokenCreateRequest *r
         return err_say(why, -ENOENT, "there is no tenant %.64s", r->tenant);
     enum role role = role_of_name(r->role);
     if (role == ROLE_NONE || role == ROLE_TENANT || role == ROLE_TENANT_VIEWER ||
-        (role == ROLE_DEPLOYER && s->rules < RULES_USERS))
+        (role == ROLE_DEPLOYER && s->rules < RULES_USERS) ||
+        (role == ROLE_DEVELOPER && s->rules < RULES_DEVELOPERS))
         return err_say(why, -EINVAL, "unknown role '%.40s': use node, scheduler, admin or viewer",
                        r->role);
     if (role == ROLE_SANDBOXES &&
@@ -311,13 +326,18 @@ static int check_token(const struct state *s, const Orlop__TokenCreateRequest *r
     if (*r->tenant && role != ROLE_ADMIN && role != ROLE_VIEWER && role != ROLE_SANDBOXES)
         return err_say(why, -EINVAL, "a tenant's token must have the role admin or viewer");
     if (kind && role != ROLE_ADMIN && role != ROLE_VIEWER && role != ROLE_DEPLOYER &&
-        role != ROLE_SANDBOXES)
+        role != ROLE_SANDBOXES && role != ROLE_DEVELOPER)
         return err_say(why, -EINVAL, "an API token must have the role admin or viewer");
     if ((unsigned) kind > ORLOP__TOKEN_KIND__TOKEN_SESSION)
         return err_say(why, -EINVAL, "there is no such kind of token");
     if (r->ttl_ms <= 0 || r->ttl_ms > IDENTITIES_TTL_DAYS_MAX * day_ms)
         return err_say(why, -EINVAL, "a token is valid for up to %d days", IDENTITIES_TTL_DAYS_MAX);
     return s->rules >= RULES_USERS ? check_owner(s, r, why) : 0;
+}
+
+static void end_token_with_its_sign_in(Orlop__StoredToken *t) {
+    if (t->sign_in_until_unix_ms && t->until_unix_ms > t->sign_in_until_unix_ms)
+        t->until_unix_ms = t->sign_in_until_unix_ms;
 }
 
 /* Consumes the login link, and gives T its role, tenant and owner. */
@@ -332,6 +352,11 @@ static int exchange_login_link_for_session(struct state *s, Orlop__StoredToken *
     t->tenant = link->tenant;
     t->user = link->user;
     t->creator = link->creator;
+    t->apps = link->apps;
+    t->n_apps = link->n_apps;
+    t->build = link->build;
+    t->sign_in_until_unix_ms = link->sign_in_until_unix_ms;
+    end_token_with_its_sign_in(t);
     int r = set_row(&s->identities.tokens, token_id(t->hash.data, id), &t->base);
     if (r == 0) forget_token(s, link);
     return r;
@@ -359,7 +384,15 @@ int apply__token_create(struct state *s, const Orlop__TokenCreateRequest *r, str
     t.uses = t.kind ? 0 : r->uses;
     t.created_unix_ms = s->now_ms;
     t.until_unix_ms = s->now_ms + r->ttl_ms;
-    if (t.kind == ORLOP__TOKEN_KIND__TOKEN_SESSION)
+    if (s->rules >= RULES_DEVELOPERS) {
+        t.apps = r->apps;
+        t.n_apps = r->n_apps;
+        t.sign_in_until_unix_ms = r->sign_in_until_unix_ms;
+        end_token_with_its_sign_in(&t);
+    }
+
+    const bool is_new_sign_in = t.sign_in_until_unix_ms && !*r->credential;
+    if (t.kind == ORLOP__TOKEN_KIND__TOKEN_SESSION && !is_new_sign_in)
         return exchange_login_link_for_session(s, &t, r->link, why);
     e = make_room_for_token(s, &t, why);
     return e < 0 ? e : set_row(&s->identities.tokens, id, &t.base);
@@ -512,6 +545,9 @@ static int join_with_token(struct state *s, const Orlop__EntryPrincipal *e, stru
     p.creator = t->creator;
     p.deploy_app = t->deploy_app;
     p.build = t->build;
+    p.apps = t->apps;
+    p.n_apps = t->n_apps;
+    p.sign_in_until_unix_ms = t->sign_in_until_unix_ms;
     r = add_principal(s, &p, t->role, t->tenant);
     return r < 0 ? r : count_token_use(s, t);
 }
@@ -583,6 +619,20 @@ int identities_revoke_user(struct state *s, const char *user) {
     purge_old_removed_principals(s);
     for (size_t i = 0; !r && (p = identities_next(&s->identities.principals, &i));)
         if (!p->removed_unix_ms && str_eq(users_of_principal(p), user)) r = revoke_principal(s, p);
+    return r;
+}
+
+int identities_end_sign_ins(struct state *s, int64_t until_ms) {
+    const Orlop__StoredPrincipal *p;
+    const Orlop__StoredToken *t;
+    int r = 0;
+    for (size_t i = 0; (t = identities_next(&s->identities.tokens, &i));)
+        if (t->sign_in_until_unix_ms && t->sign_in_until_unix_ms <= until_ms) forget_token(s, t);
+
+    purge_old_removed_principals(s);
+    for (size_t i = 0; !r && (p = identities_next(&s->identities.principals, &i));)
+        if (!p->removed_unix_ms && identities_sign_in_has_ended(p, until_ms))
+            r = revoke_principal(s, p);
     return r;
 }
 

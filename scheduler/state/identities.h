@@ -63,6 +63,8 @@ must_use int identities_check_join_token(const struct state *s, ProtobufCBinaryD
 /* Returns the API token, of any kind, with this hash if it is valid at NOW_MS; otherwise NULL. */
 const Orlop__StoredToken *identities_find_bearer_token(const struct state *s, const uint8_t *hash,
                                                        int64_t now_ms);
+/* By its ID, whether or not it is valid. */
+const Orlop__StoredToken *identities_find_token(const struct state *s, const char *id);
 /* Valid tokens, except browser tokens, which are evicted to make room. */
 struct token_counts {
     size_t join, api /* without a tenant */, of_tenants;
@@ -83,6 +85,11 @@ const void *identities_next(const struct map *table, size_t *i);
 must_use int identities_forget_tenant(struct state *s, const char *tenant);
 /* The same for those of USER, which is not "" (users.h). -ENOMEM. */
 must_use int identities_revoke_user(struct state *s, const char *user);
+static inline bool identities_sign_in_has_ended(const Orlop__StoredPrincipal *p, int64_t now_ms) {
+    return p->sign_in_until_unix_ms && p->sign_in_until_unix_ms <= now_ms;
+}
+/* Revokes the certificates and tokens of the sign-ins that end by UNTIL_MS. -ENOMEM. */
+must_use int identities_end_sign_ins(struct state *s, int64_t until_ms);
 /* Forgets keys that may have been rotated since this state was saved, so that they are learned again. -ENOMEM. */
 must_use int identities_forget_keys(struct state *s);
 /* Frees the first scheduler's identity for a replacement node. It is unusable until that writes its key. -ENOMEM. */

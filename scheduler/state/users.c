@@ -9,6 +9,7 @@
 #include "proto/identity/role.h"
 #include "proto/identity/token.h"
 #include "proto/model/state_version.h"
+#include "proto/validate/check.h"
 
 enum { LISTED_MAX = 100, RESPONSE_BUDGET_BYTES = 1 << 20 };
 
@@ -36,6 +37,9 @@ void users_each_credential(const struct state *s, int64_t now_ms, users_visit *v
         c.tenant = p->tenant;
         c.deploy_app = p->deploy_app;
         c.may_build = p->build != NULL;
+        c.apps = p->apps;
+        c.n_apps = p->n_apps;
+        c.sign_in_until_unix_ms = p->sign_in_until_unix_ms;
         c.user = users_of_principal(p);
         if (!p->removed_unix_ms) visit(ctx, &c, p->creator);
     }
@@ -48,9 +52,36 @@ void users_each_credential(const struct state *s, int64_t now_ms, users_visit *v
         c.tenant = t->tenant;
         c.deploy_app = t->deploy_app;
         c.may_build = t->build != NULL;
+        c.apps = t->apps;
+        c.n_apps = t->n_apps;
+        c.sign_in_until_unix_ms = t->sign_in_until_unix_ms;
         c.user = users_of_token(t);
         visit(ctx, &c, t->creator);
     }
+}
+
+struct user_grant users_grant_of(const struct state *s, const char *credential) {
+    const Orlop__StoredPrincipal *p =
+        str_starts(credential, USERS_CERTIFICATE)
+            ? identities_find(s, credential + strlen(USERS_CERTIFICATE))
+            : NULL;
+    const Orlop__StoredToken *t = str_starts(credential, USERS_TOKEN)
+                                      ? identities_find_token(s, credential + strlen(USERS_TOKEN))
+                                      : NULL;
+    if (p) return (struct user_grant){p->apps, p->n_apps, p->build, p->sign_in_until_unix_ms};
+    if (t) return (struct user_grant){t->apps, t->n_apps, t->build, t->sign_in_until_unix_ms};
+    return (struct user_grant){0};
+}
+
+int users_check_apps(enum role role, char *const *apps, size_t n, struct err *why) {
+    if ((role == ROLE_DEVELOPER) != (n > 0))
+        return err_say(why, -EINVAL, "the role developer needs apps, and no other role has any");
+    if (n > USERS_APPS_MAX)
+        return err_say(why, -EINVAL, "a developer operates at most %d apps", USERS_APPS_MAX);
+    for (size_t i = 0; i < n; i++)
+        if (!check_is_app_name(apps[i]))
+            return err_say(why, -EINVAL, "invalid app name \"%.64s\"", apps[i]);
+    return 0;
 }
 
 int users_check_name(const char *name, struct err *why) {

@@ -19,6 +19,20 @@ typedef void users_visit(void *ctx, const Orlop__UserCredential *c, const char *
 /* Visits the certificates and tokens that are valid at NOW_MS. */
 void users_each_credential(const struct state *s, int64_t now_ms, users_visit *visit, void *ctx);
 
+enum { USERS_APPS_MAX = 256 };
+
+/* What a credential has besides its role. Borrowed from the state. */
+struct user_grant {
+    char **apps; /* of a developer */
+    size_t n_apps;
+    Orlop__BuildPermission *build; /* NULL: none */
+    int64_t sign_in_until_ms;      /* 0: it comes from no sign-in */
+};
+/* CREDENTIAL is as in AuditRecord. An unknown one has nothing. */
+struct user_grant users_grant_of(const struct state *s, const char *credential);
+
+/* -EINVAL unless a credential with ROLE can have these apps. */
+must_use int users_check_apps(enum role role, char *const *apps, size_t n, struct err *why);
 /* -EINVAL unless NAME can be the name of a user. */
 must_use int users_check_name(const char *name, struct err *why);
 must_use int users_admit_revoke(const struct state *s, const Orlop__UserRevokeRequest *r,

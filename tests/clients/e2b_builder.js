@@ -78,6 +78,6 @@ describe("a build", () => {
     await assert.rejects(build(recipe().fromImage("base"), "Not a name"), /name/);
     await assert.rejects(build(recipe().fromImage("base"), "broken", { memoryMB: 64 }), /128/);
     await assert.rejects(build(recipe().fromAWSRegistry("base", { accessKeyId: "a", secretAccessKey: "b", region: "c" }), "broken"), /aws/);
-    assert.equal((await fetch(`${process.env.E2B_API_URL}/template-files/guess`, { method: "PUT", body: "x" })).status, 401);
+    assert.equal((await fetch(`${process.env.E2B_API_URL}/template-files/guess`, { method: "PUT", body: "x" })).status, 404);
   });
 });

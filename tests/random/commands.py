@@ -30,6 +30,7 @@ NOT_STEPS = {
     "tenant create, tenant update, tenant lock, tenant unlock, tenant rm": "the app has a bind mount, so it cannot belong to a tenant",
     "sandbox env": "it only creates a token",
     "token rm, ca revoke, user revoke, dashboard": "they change users' access, and the operator uses the nodes' local sockets",
+    "sso set, sso allow, sso rm, sso disable": "they need a provider, and the operator uses the nodes' local sockets",
     "context create, context use, context rm, context export, context import": "they configure remote clients",
     "source key": "it only creates or replaces keys, and the app has no encrypted files",
     "webhook add, webhook create, webhook rm, silence add, silence rm": "they change nothing that the app's clients see",

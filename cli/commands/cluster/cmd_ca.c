@@ -45,8 +45,10 @@ static void print_certificate_holders(const Orlop__Cluster *m) {
     for (size_t i = 0; i < m->n_principals; i++) {
         const Orlop__PrincipalInfo *p = m->principals[i];
         table_cell(&t, "%s", p->name);
-        table_cell(&t, "%s%s%s%s", p->role, *p->tenant || *p->deploy_app ? " " : "", p->tenant,
-                   p->deploy_app);
+        char apps[ERR_TEXT_MAX];
+        str_join(p->apps, p->n_apps, apps, sizeof apps);
+        table_cell(&t, "%s%s%s%s%s", p->role, *p->tenant || *p->deploy_app || *apps ? " " : "",
+                   p->tenant, p->deploy_app, apps);
         table_cell(&t, "%s", render_age(p->joined_unix_ms, age));
         table_cell(&t, "%s", p->keeps_key ? "fixed" : "open");
         table_cell(&t, "%s", p->ca);

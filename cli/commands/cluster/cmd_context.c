@@ -167,10 +167,15 @@ static int create_ssh_context(const char *name, const char *url) {
 }
 
 static int create_context_with_token(const char *name, const char *host, const char *token,
-                                     const char *user) {
+                                     const char *user, bool replace) {
     char dir[CONTEXT_PATH_MAX], who[CERT_NAME_MAX + 1];
+    auto_strv struct strv urls = {0};
     struct admission a;
-    int r = check_new_name_and_get_dir(name, dir);
+    int r = context_check_name(name);
+    if (r) return r;
+    context_read_list_file(name, CONTEXT_SSH, &urls);
+    const bool replaces = replace && context_exists(name) && !urls.n;
+    r = replaces ? get_context_dir(name, dir) : check_new_name_and_get_dir(name, dir);
     if (r) return r;
     default_user_name(who);
     r = enroll_request(dir, host, token, user ? user : who, &a);
@@ -183,8 +188,11 @@ static int create_context_with_token(const char *name, const char *host, const c
 
 static int context_create(struct cli *cli, int argc, char **argv) {
     const char *host = NULL, *token = NULL, *user = NULL;
+    bool replace = false;
     auto_args struct args args = {0};
     const struct opt opts[] = {
+        {0, "replace", NULL, OPT_FLAG, &replace,
+         "with --token: replace an existing context's certificate"},
         {0, "host", "HOST", OPT_TEXT, &host,
          "scheduler address: HOST[:PORT], or ssh://[USER@]HOST[:PORT]"},
         {0, "user", "NAME", OPT_TEXT, &user,
@@ -201,7 +209,7 @@ static int context_create(struct cli *cli, int argc, char **argv) {
     char *own = NULL;
     r = host && token ? prompt_token(token, &own)
                       : args_error(&create_usage, "--host and --token are required");
-    if (!r) r = create_context_with_token(args.operands[0], host, own, user);
+    if (!r) r = create_context_with_token(args.operands[0], host, own, user, replace);
     prompt_free_secret(own);
     return r;
 }
@@ -232,15 +240,26 @@ static int export_token(const char *name) {
     return 0;
 }
 
-static int import_token(const char *name) {
+static int add_scheduler_address(const char *dir, const char *host, struct err *err) {
+    const Orlop__Members *known;
+    SCOPED_ARENA(a, 1 << 20);
+    const int r = members_load(dir, &a, &known, err);
+    return r < 0 ? r : save_scheduler_addresses(dir, host, known, err);
+}
+
+/* A pipeline imports the same token each time, so only HOST can tell it of a scheduler that has replaced all others. */
+static int import_token(const char *name, const char *host) {
     char dir[CONTEXT_PATH_MAX];
     auto_free char *token = need(mem_zalloc(DEPLOY_TOKEN_MAX + 1));
     struct err err = {0};
     int r = check_new_name_and_get_dir(name, dir);
     if (r) return r;
+    if (host && !*address_with_port(host, (char[ADDRESS_MAX]){0}))
+        return args_error(&import_usage, "invalid --host '%s'", host);
     ssize_t n = fd_read_full(STDIN_FILENO, token, DEPLOY_TOKEN_MAX);
     r = n < 0 ? err_set(&err, (int) n, "cannot read the standard input")
               : deploy_token_import(token, dir, &err);
+    if (r == 0 && host) r = add_scheduler_address(dir, host, &err);
     if (r < 0) return cli_fail(r == -EINVAL ? EXIT_USAGE : EXIT_FAILED, "%s", err.text);
     puts(name);
     return 0;
@@ -340,14 +359,14 @@ static int context_import(struct cli *cli, int argc, char **argv) {
     const struct opt opts[] = {
         {0, "as", "NAME", OPT_TEXT, &as, "name of the Orlop context"},
         {0, "host", "HOST[:PORT]", OPT_TEXT, &host,
-         "scheduler address (default: the Docker context's host)"},
+         "scheduler address (default: the Docker context's host, or the token's)"},
         {0, "token", NULL, OPT_FLAG, &token, "create NAME from a deploy token on stdin instead"},
         {0}};
     int r = args_parse(cli, &import_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     if (token)
-        return as || host ? args_error(&import_usage, "--token conflicts with --as and --host")
-                          : import_token(args.operands[0]);
+        return as ? args_error(&import_usage, "--token conflicts with --as")
+                  : import_token(args.operands[0], host);
     return import_docker_context(args.operands[0], as ? as : args.operands[0], host);
 }
 

@@ -19,14 +19,16 @@
 
 static const struct usage create_usage = {
     .line = "token create [OPTIONS]",
-    .summary = "Create a token, which is shown only once. Node and scheduler tokens are for\n"
-               "'orlop join'. Admin and viewer tokens are for 'orlop context create', or with\n"
-               "--api for the HTTP API. --tenant restricts a token to one tenant, and --app to\n"
-               "deploying one app.",
+    .summary =
+        "Create a token, which is shown only once. Node and scheduler tokens are for\n"
+        "'orlop join'. Admin, developer and viewer tokens are for 'orlop context create',\n"
+        "or with --api for the HTTP API. --tenant restricts a token to one tenant, and --app\n"
+        "without a role to deploying one app.",
     .examples = "orlop token create --role scheduler\n"
                 "orlop token create --tenant acme --role viewer\n"
                 "orlop token create --api --role admin --ttl 90d\n"
                 "orlop token create --role admin --user alice\n"
+                "orlop token create --role developer --app staging --app prod --user bob\n"
                 "orlop token create --app shop --user ci"};
 static const struct usage ls_usage = {.line = "token ls [OPTIONS]",
                                       .summary = "List tokens, without their secrets."};
@@ -55,7 +57,8 @@ static void print_usage_hint(const struct cli *cli, const Orlop__Cluster *cluste
     const char *role = options->role;
     const char *host = host_for_join_command(cli, cluster, buf), *tenant = cli->tenant;
     if (!tenant) tenant = getenv("ORLOP_TENANT");
-    if (str_eq(role, "admin") || str_eq(role, "viewer") || options->app)
+    if (str_eq(role, "admin") || str_eq(role, "viewer") || str_eq(role, "developer") ||
+        options->app)
         fprintf(stderr,
                 "Use it with:\n\n    orlop context create %s --host %s " TOKEN_BY_STDIN "\n",
                 str_empty(tenant) ? "cluster" : tenant, host, token);
@@ -104,39 +107,48 @@ static int token_create(struct cli *cli, int argc, char **argv) {
     int64_t ns;
     bool api = false, builds = false;
     Orlop__BuildPermission build = ORLOP__BUILD_PERMISSION__INIT;
-    auto_strv struct strv base_images = {0};
+    auto_strv struct strv base_images = {0}, apps = {0};
     auto_args struct args args = {0};
     const struct opt opts[] = {
         {0, "role", "ROLE", OPT_TEXT, &options.role,
-         "node (default), scheduler, admin or viewer; with --tenant: admin (default) or viewer"},
+         "node (default), scheduler, admin, developer or viewer; with --tenant: admin (default) or "
+         "viewer"},
         {0, "ttl", "TIME", OPT_TEXT, &ttl, "lifetime (default 24h)"},
         {0, "uses", "N", OPT_NUMBER, &options.uses,
          "maximum number of uses (default 1; 0 is unlimited)"},
         {0, "user", "NAME", OPT_TEXT, &options.user,
          "its owner (default: you; for a join token, the name that the context chooses)"},
-        {0, "app", "APP", OPT_TEXT, &options.app, "a deploy token for this app"},
+        {0, "app", "APP", OPT_LIST, &apps,
+         "a deploy token for this app; or an app that the developer operates (repeatable)"},
         {0, "build", NULL, OPT_FLAG, &builds, "let the deploy token build images, without root"},
         {0, "base-image", "NAME", OPT_LIST, &base_images,
          "a built or imported image that its builds may use (repeatable)"},
         {0, "api", NULL, OPT_FLAG, &api,
-         "for the HTTP API; its role is viewer (default), admin or sandboxes"},
+         "for the HTTP API; its role is viewer (default), admin, developer or sandboxes"},
         {0}};
     int r = args_parse(cli, &create_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
+    const bool develops = options.role && str_eq(options.role, "developer");
+    if (develops)
+        options.apps = apps;
+    else if (apps.n)
+        options.app = apps.v[apps.n - 1];
+    builds |= develops && base_images.n;
     if (cli->tenant && !*cli->tenant) return args_error(&create_usage, "--tenant needs a name");
     if (api && options.uses != 1) return args_error(&create_usage, "--uses conflicts with --api");
     if ((options.user && !*options.user) || (options.app && !*options.app))
         return args_error(&create_usage, "--user and --app need a name");
     if (options.app && options.role && !str_eq(options.role, "deployer"))
-        return args_error(&create_usage, "--app conflicts with --role");
-    if (builds && (!options.app || api))
+        return args_error(&create_usage, "--app conflicts with --role, unless that is developer");
+    if (builds && !develops && (!options.app || api))
         return args_error(&create_usage, "--build needs --app, and conflicts with --api");
     if (base_images.n && !builds) return args_error(&create_usage, "--base-image needs --build");
     build.base_images = base_images.v, build.n_base_images = base_images.n;
     if (builds) options.build = &build;
     if (options.app) options.role = "deployer";
     if (options.user && !options.role && !api && !cli->tenant && str_empty(getenv("ORLOP_TENANT")))
-        return args_error(&create_usage, "--user needs --role admin, --role viewer or --app");
+        return args_error(&create_usage,
+                          "--user needs --role admin, developer or viewer, or --app");
     if (api && !options.role) options.role = "viewer";
     if (!options.role)
         options.role = cli->tenant || !str_empty(getenv("ORLOP_TENANT")) ? "admin" : "node";
@@ -155,7 +167,8 @@ static json_int_t row_integer(const struct field_of *of, const char *key) {
 
 static json_t *role(json_t *value, const struct field_of *of) {
     const char *tenant = json_string_value(json_object_get(of->row, "tenant"));
-    if (str_empty(tenant)) tenant = json_string_value(json_object_get(of->row, "deploy_app"));
+    json_auto_t *apps = rows_operated_apps(NULL, of);
+    if (str_empty(tenant)) tenant = json_string_value(apps);
     const bool builds = json_is_object(json_object_get(of->row, "build"));
     return need(json_sprintf("%s%s%s%s", json_string_value(value), str_empty(tenant) ? "" : " ",
                              tenant ? tenant : "", builds ? ", builds" : ""));

@@ -36,7 +36,7 @@ static const struct field fields[] = {{"Name", "user", show_user, COLUMN, "USER"
                                       {"ID", "id", NULL, COLUMN, NULL},
                                       {"Role", "role", NULL, COLUMN, NULL},
                                       {"Tenant", "tenant", NULL, COLUMN, NULL},
-                                      {"App", "deploy_app", NULL, COLUMN, NULL},
+                                      {"App", "deploy_app", rows_operated_apps, COLUMN, NULL},
                                       {0}};
 
 static int user_ls(struct cli *cli, int argc, char **argv) {

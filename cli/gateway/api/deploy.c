@@ -253,7 +253,7 @@ static void pull_now(struct call *c) {
     const struct deploying *d = c->data;
     Orlop__ImagePullRequest q = ORLOP__IMAGE_PULL_REQUEST__INIT;
     q.name = d->pipeline.image;
-    q.for_app = d->pipeline.app->name;
+    q.for_app = q.deployer_of = d->pipeline.app->name;
     q.platform = unconst(d->pipeline.policy.platform);
     q.login = find_registry_login(d);
     call_open_scheduler_stream(c, ORLOP__METHOD__IMAGE_PULL, &q.base, ignore_progress, on_pulled);
@@ -273,7 +273,7 @@ static void query_registry(struct call *c) {
     struct deploying *d = c->data;
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     q.name = d->pipeline.image;
-    q.for_app = d->pipeline.app->name;
+    q.for_app = q.deployer_of = d->pipeline.app->name;
     q.ask = ORLOP__IMAGE_REF__ASK__ALWAYS;
     q.platform = unconst(d->pipeline.policy.platform);
     q.login = find_registry_login(d);
@@ -421,7 +421,8 @@ static void request_variables(struct call *c) {
 static void authorize_and_load_project(struct call *c) {
     struct deploying *d = c->data;
     enum role role = role_of_name(d->who->role);
-    if (role != ROLE_ADMIN && role != ROLE_TENANT && role != ROLE_DEPLOYER) {
+    if (role != ROLE_ADMIN && role != ROLE_TENANT && role != ROLE_DEPLOYER &&
+        role != ROLE_DEVELOPER) {
         reply_error_with_status(c, 403, -EPERM, "token %s has the role %s; this needs admin",
                                 d->who->id, d->who->role);
         return;

@@ -24,7 +24,8 @@ api_handler clone_begin, deploy_begin, rollback_begin, variable_import_begin;
 bool deploy_would_change(const Orlop__DryRunAnswer *m);
 
 /* session.c */
-api_handler session_login, session_logout, session_whoami, session_make_token;
+api_handler session_login, session_logout, session_whoami, session_make_token,
+    session_start_sign_in, session_sign_in, session_invite_context;
 /* Looks up the call's token, like call_request. */
 void session_request_token_info(struct call *c, const Orlop__TokenInfo **ret);
 

@@ -22,6 +22,7 @@
 #include "reply.h"
 #include "snapshot_api.pb-c.h"
 #include "source_hook.h"
+#include "sso.pb-c.h"
 #include "token_recheck.h"
 #include "www.h"
 
@@ -50,6 +51,18 @@ static const struct endpoint local_endpoints[] = {
       &orlop__token_answer__descriptor},
      session_login,
      true},
+    {{"sign-in-start", 0, FLOW_ONE, true, true, true, &orlop__sign_in_start_request__descriptor,
+      &orlop__sign_in_start__descriptor},
+     session_start_sign_in,
+     true},
+    {{"sign-in", 0, FLOW_ONE, true, true, true, &orlop__sign_in_request__descriptor,
+      &orlop__token_answer__descriptor},
+     session_sign_in,
+     true},
+    {{"context-invite", 0, FLOW_ONE, true, false, false, &orlop__empty__descriptor,
+      &orlop__context_invitation__descriptor},
+     session_invite_context,
+     false},
     {{"deploy", 0, FLOW_ONE, true, false, true, &orlop__deploy_request__descriptor,
       &orlop__deploy_answer__descriptor},
      deploy_begin,
@@ -194,7 +207,8 @@ static void call_handler(struct call *c) {
 static void on_token_verified(struct call *c) {
     const Orlop__TokenInfo *who = ((struct admission *) c->data)->who;
     const enum role role = role_of_name(who->role);
-    bool admin = role == ROLE_ADMIN || (role == ROLE_SANDBOXES && !*who->tenant);
+    bool admin =
+        role == ROLE_ADMIN || role == ROLE_DEVELOPER || (role == ROLE_SANDBOXES && !*who->tenant);
     unsigned max_connections = admin          ? HTTP_CONNECTIONS_MAX
                                : *who->tenant ? SERVE_OF_TENANT
                                               : SERVE_OF_VIEWERS;

@@ -6,7 +6,7 @@
 
 #include "cli/gateway/server/server.h"
 
-enum { SERVE_OF_TENANT = 128, SERVE_OF_VIEWERS = 1024, SERVE_LOGIN_MAX = 1024 };
+enum { SERVE_OF_TENANT = 128, SERVE_OF_VIEWERS = 1024, SERVE_LOGIN_MAX = 8192 };
 enum { SERVE_SMALL_BODY = 4096 }; /* viewers' larger bodies are rate-limited */
 
 /* Call before dropping privileges. Clients of a non-TCP LISTENER, and those of a proxy, have arrived through TLS. */

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Endpoints for whoami, login links, logout and token creation. Secrets are generated here; the scheduler stores
+/* Endpoints for whoami, login links, sign-in, logout and token creation. Secrets are generated here; the scheduler stores
  * hashes. */
 #include <errno.h>
 
@@ -7,12 +7,18 @@
 #include "cli/core/cli.h"
 #include "handlers.h"
 #include "reply.h"
+#include "serve.h"
+#include "sso.pb-c.h"
+
+enum { INVITATION_MS = 10 * 60 * 1000 };
 
 struct session {
     struct token fresh;
     uint8_t hash[TOKEN_HASH_LEN];
     const Orlop__TokenInfo *info;
     const Orlop__WriteAnswer *written;
+    const Orlop__SignInStart *start;
+    const Orlop__Cluster *cluster;
 };
 
 static struct session *alloc_session_state(struct call *c) {
@@ -99,8 +105,93 @@ void session_make_token(struct call *c, const struct api_call *what, ProtobufCMe
     q.role = params->role;
     q.user = params->user;
     q.deploy_app = params->deploy_app;
+    q.apps = params->apps;
+    q.n_apps = params->n_apps;
     q.ttl_ms = params->ttl_ms;
     q.hash = make_secret(s);
     call_request(c, ORLOP__METHOD__TOKEN_CREATE, &q, &s->written);
     call_then(c, reply_token);
+}
+
+/* --- sign-in --------------------------------------------------------------------------------- */
+
+/* The provider accepts only the addresses that are registered there, so a forged Host header gains nothing. */
+static char *dashboard_address(struct call *c) {
+    const char *host = http_header(c->http, "Host");
+    auto_free char *url =
+        need(mem_printf("%s://%.300s/", serve_is_secure() ? "https" : "http", host ? host : ""));
+    str_make_printable(url, "");
+    return call_strdup(c, url);
+}
+
+static void reply_sign_in_start(struct call *c) {
+    reply_message(c, &((struct session *) c->data)->start->base);
+}
+
+void session_start_sign_in(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
+    Orlop__SignInStartRequest *q = (void *) request;
+    (void) what;
+    q->redirect_uri = dashboard_address(c);
+    call_request(c, ORLOP__SSO_METHOD__SIGN_IN_START, q, &alloc_session_state(c)->start);
+    call_then(c, reply_sign_in_start);
+}
+
+void session_sign_in(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
+    Orlop__SignInRequest *q = (void *) request;
+    struct session *s = alloc_session_state(c);
+    (void) what;
+    q->redirect_uri = dashboard_address(c);
+    q->request = call_next_request_id(c);
+    q->hash = make_secret(s);
+    call_request(c, ORLOP__SSO_METHOD__SIGN_IN_FINISH, q, &s->written);
+    call_then(c, reply_token);
+}
+
+/* --- a context with the caller's rights ------------------------------------------------------ */
+
+static void reply_invitation(struct call *c) {
+    const struct session *s = c->data;
+    Orlop__ContextInvitation m = ORLOP__CONTEXT_INVITATION__INIT;
+    char text[TOKEN_TEXT_MAX];
+    token_format(&s->fresh, text);
+    m.token = text;
+    m.hosts = need(arena_alloc(&c->arena, (s->cluster->n_members + 1) * sizeof *m.hosts));
+    for (; m.n_hosts < s->cluster->n_members; m.n_hosts++)
+        m.hosts[m.n_hosts] = s->cluster->members[m.n_hosts]->address;
+    reply_message(c, &m.base);
+}
+
+static void create_invitation(struct call *c) {
+    struct session *s = c->data;
+    Orlop__TokenCreateRequest q = ORLOP__TOKEN_CREATE_REQUEST__INIT;
+    if (s->cluster->pin.len != sizeof s->fresh.pin) {
+        call_fail(c,
+                  &(struct err){-EINVAL,
+                                "this node does not accept contexts yet: run 'orlop init' on it"});
+        return;
+    }
+    (void) make_secret(s);
+    memcpy(s->fresh.pin, s->cluster->pin.data, sizeof s->fresh.pin);
+    token_hash(s->fresh.secret, s->hash);
+
+    q.request = call_next_request_id(c);
+    q.hash = (ProtobufCBinaryData){sizeof s->hash, s->hash};
+    q.role = s->info->role;
+    q.user = s->info->user;
+    q.apps = s->info->apps;
+    q.n_apps = s->info->n_apps;
+    q.ttl_ms = INVITATION_MS;
+    q.uses = 1;
+    call_request(c, ORLOP__METHOD__TOKEN_CREATE, &q, &s->written);
+    call_then(c, reply_invitation);
+}
+
+void session_invite_context(struct call *c, const struct api_call *what,
+                            ProtobufCMessage *request) {
+    const Orlop__Empty q = ORLOP__EMPTY__INIT;
+    struct session *s = alloc_session_state(c);
+    (void) what, (void) request;
+    session_request_token_info(c, &s->info);
+    call_request(c, ORLOP__METHOD__CLUSTER_SHOW, &q, &s->cluster);
+    call_then(c, create_invitation);
 }

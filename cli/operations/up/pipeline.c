@@ -52,6 +52,7 @@ static bool fail_too_large(struct pipeline *p) {
 static bool request_image(struct pipeline *p, uint32_t method, char *name, stage_fn *next) {
     orlop__image_ref__init(&p->ref);
     p->ref.name = name;
+    p->ref.deployer_of = p->app->name;
     p->ref.known = method == ORLOP__METHOD__IMAGE_RESOLVE;
     if (method == ORLOP__METHOD__IMAGE_RESOLVE) p->ref.for_app = p->app->name;
     p->method = method;

@@ -22,7 +22,7 @@ static const char recorded[] =
     "code_only dry_run force from_app id lost redeploy ref settings silence "
     "mode name names network networks node only path privileged registry remove replicas role "
     "service services set signal slot snapshot subject task to undo verb vips volumes wanted "
-    "webhook write ";
+    "webhook write allow apps claim disable issuer provider ";
 
 struct writer {
     const struct state *state;
@@ -132,6 +132,7 @@ static void put_token_request_fields(struct writer *w, const Orlop__TokenCreateR
              (int) r->kind);
     put_field(w, "user", r->user);
     put_field(w, "app", r->deploy_app);
+    for (size_t i = 0; i < r->n_apps && i < 3; i++) put_field(w, "app", r->apps[i]);
     put_field(w, "build", r->build ? "true" : "");
     if (r->hash.len == TOKEN_HASH_LEN) put_field(w, "id", token_id(r->hash.data, id));
 }

@@ -1,5 +1,5 @@
 #!/bin/bash
-# A context uses another scheduler when its first one hangs, has no leader or is off. A node that cannot reach the schedulers'
+# A context uses another scheduler when its first one hangs, has no leader or is off, and learns of new ones. A node that cannot reach the schedulers'
 # advertised addresses does not report that it has joined.
 . "$(dirname "$0")/../../lib/cluster.sh"
 cluster_new 3
@@ -8,6 +8,12 @@ expect_code 0 on 1 orlop tenant create acme --isolation any
 expect_code 0 orlop context create admin --host "$(address 1)" --token "$(on 1 orlop token create --role admin 2>/dev/null)"
 expect_code 0 orlop context create acme --host "$(address 1)" --token "$(on 1 orlop token create --tenant acme 2>/dev/null)"
 printf x >"$test_dir/content"
+# This one knows only m1, like a context from before the others joined.
+expect_code 0 orlop context create old --host "$(address 1)" --token "$(on 1 orlop token create --tenant acme 2>/dev/null)"
+token=$(orlop context export --token old 2>/dev/null) && expect_code 0 orlop context rm old
+token=orlop-deploy-$(base64 -d <<<"${token#orlop-deploy-}" | jq -c '.schedulers |= .[:1]' | base64 -w 0)
+expect_code 0 orlop context import old --token <<<"$token"
+expect_code 0 orlop --context old app ls
 write() { for context in admin acme; do expect_code 0 orlop --context $context secret create "$1" "$test_dir/content"; done; }
 
 machine_on 4
@@ -39,6 +45,9 @@ expect "connection attempts overlap" 0 $overlapped
 
 machine_kill 1
 write off
+expect_code 0 orlop --context old app ls
+expect_code 0 orlop context import pipeline --token --host "$(address 2)" <<<"$token"
+expect_code 0 orlop --context pipeline app ls
 
 # Without a leader, the remaining scheduler explains the outage.
 machine_kill 2

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Owners of credentials, `user revoke`, deploy tokens, and the table of roles against the HTTP API's methods.
+# Owners of credentials, `user revoke`, deploy tokens, developers, and the table of roles against the HTTP API's methods.
 # shellcheck source=tests/lib/node.sh
 . "$(dirname "$0")/../../lib/node.sh"
 unset HTTP_PROXY HTTPS_PROXY ALL_PROXY http_proxy https_proxy all_proxy
@@ -165,6 +165,49 @@ case_access_is_that_of_the_administrators_last_deployment() {
     compose old 10 'ports: ["8000-8010:80"]' && expect_code 0 ci up -d
     expect_code 0 ci app rollback old -d --to "$scaled"
     expect_code 0 orlop down
+}
+
+case_developer() {
+    local keys script
+    compose other 1 'environment: [PASSWORD=hidden]' && expect_code 0 orlop up
+    compose shop 1 'ports: ["8080:80"]' && expect_code 0 orlop up
+    expect_output 3 "needs apps" orlop token create --role developer
+    context dev --role developer --app shop --app new --user dana
+    dev() { orlop --context dev "$@"; }
+    expect_output 0 "dana .*developer +shop,new" orlop user ls
+
+    expect_code 0 dev -p shop env set WORD=stored
+    # shellcheck disable=SC2016 # Compose interpolates it
+    compose shop 2 'ports: ["8080:80"], environment: ["WORD=${WORD}"], volumes: ["./compose.yaml:/x:ro"]' && expect_code 0 dev up
+    expect_output 0 "WORD=stored" dev inspect shop-web-1
+    expect_output 0 "^stored" dev --project-directory / exec shop-web-1 printenv WORD
+    for keys in status "node ls" "-p other ps" "-p other logs" "why" restart "scale web=2" "app rollback shop -d" "run --rm -T web true"; do
+        # shellcheck disable=SC2086 # several words
+        expect_code 0 dev $keys </dev/null
+    done
+    expect "the history" dana "$(dev app history shop --format json | jq -r '.[0].user')"
+    expect_match "the audit log" "dana developer" "$(orlop audit --format json | jq -r '.[-1] | .user + " " + .role')"
+    compose shop 3 'privileged: true' && expect_output 7 "only an administrator" dev up
+
+    expect_absent "another app's values" hidden dev inspect other-web-1
+    for keys in "-p other env set A=1" "-p other stop" "exec other-web-1 true" "-p shop down" "node drain $(orlop node ls -q)" "user ls" \
+        "token create --role admin" "token create --role developer --app other" "token create --app shop" \
+        "token create --role developer --user bob" "source add other https://127.0.0.1:1/x" \
+        "source add shop https://127.0.0.1:1/x --allow-build" "source add shop https://127.0.0.1:1/x --build --base-image busybox" \
+        "source sync shop --approve $(printf %040d 1)" "promote shop other --yes" "promote other shop --yes --approve"; do
+        # shellcheck disable=SC2086 # several words
+        expect_code 7 dev $keys </dev/null
+    done
+    compose other 2 && expect_output 7 "cannot operate app other" dev up
+
+    expect_code 0 orlop -p shop down
+    compose new 1 && expect_output 7 "import" dev up # it may create the app, but not with an imported image
+    script=$(token --context dev dashboard)
+    script=$(curl -s -H 'Content-Type: application/json' -d "{\"link\": \"${script#*=}\"}" "$api/login" | jq -r .token)
+    expect "her session" "developer dana shop,new" "$(curl -s -H "Authorization: Bearer $script" "$api/whoami" | jq -r '[.role, .user, (.apps | join(","))] | join(" ")')"
+    expect_code 0 orlop user revoke dana
+    expect "her session" 401 "$(status_with "$script")"
+    expect_code 0 orlop -p other down
 }
 
 # It changes the cluster in every way that an empty request can, so it comes last.

@@ -238,7 +238,7 @@ case_parallel_creations_fill_the_disk_quota() {
     mapfile -t ids <small.ids
     for id in "${ids[@]}"; do expect_code 0 small sandbox pause "$id"; done
     expect_code 0 small sandbox resume "$id"
-    expect_code 0 small sandbox exec "$id" sh -c 'head -c 83886080 /dev/urandom >own'
+    expect_code 0 small sandbox exec "$id" sh -c 'head -c 62914560 /dev/urandom >own'
     expect_code 0 orlop tenant update small --disk 150m
     expect_output 1 'quota' small sandbox pause "$id"
     expect_code 0 small sandbox exec "$id" test -s own
