@@ -8,6 +8,7 @@
 #include "peers.h"
 #include "proto/base/clock.h"
 #include "proto/model/state_version.h"
+#include "scheduler/core/method.h"
 
 /* The node of a member with ROLE that is unreachable; NULL: none. */
 static const char *unreachable_member(const struct cluster *c, const struct store_view *v,

@@ -26,6 +26,7 @@
 #include "snapshot_api.pb-c.h"
 #include "snapshot_pack.pb-c.h"
 #include "source.pb-c.h"
+#include "sso.pb-c.h"
 #include "team.pb-c.h"
 #include "traffic.pb-c.h"
 #include "usage.pb-c.h"

@@ -171,7 +171,7 @@ case_developer() {
     local keys script
     compose other 1 'environment: [PASSWORD=hidden]' && expect_code 0 orlop up
     compose shop 1 'ports: ["8080:80"]' && expect_code 0 orlop up
-    expect_output 3 "needs apps" orlop token create --role developer
+    expect_output 1 "needs apps" orlop token create --role developer
     context dev --role developer --app shop --app new --user dana
     dev() { orlop --context dev "$@"; }
     expect_output 0 "dana .*developer +shop,new" orlop user ls
