@@ -52,7 +52,7 @@ static void reply_first_error(struct call *c, const struct compose_project *p) {
 static void authorize_and_import(struct call *c) {
     struct importing *x = c->data;
     const enum role role = role_of_name(x->who->role);
-    if (role != ROLE_ADMIN && role != ROLE_TENANT) {
+    if (role != ROLE_ADMIN && role != ROLE_TENANT && role != ROLE_DEVELOPER) {
         reply_error_with_status(c, 403, -EPERM, "token %s has the role %s; this needs admin",
                                 x->who->id, x->who->role);
         return;

@@ -180,7 +180,7 @@ case_developer() {
     # shellcheck disable=SC2016 # Compose interpolates it
     compose shop 2 'ports: ["8080:80"], environment: ["WORD=${WORD}"], volumes: ["./compose.yaml:/x:ro"]' && expect_code 0 dev up
     expect_output 0 "WORD=stored" dev inspect shop-web-1
-    expect_output 0 "^stored" dev --project-directory / exec shop-web-1 printenv WORD
+    expect_output 0 "WORD=stored" dev --project-directory / exec shop-web-1 env
     for keys in status "node ls" "-p other ps" "-p other logs" "why" restart "scale web=2" "app rollback shop -d" "run --rm -T web true"; do
         # shellcheck disable=SC2086 # several words
         expect_code 0 dev $keys </dev/null
