@@ -7,6 +7,7 @@
 #include "bus.pb-c.h"
 #include "proto/base/mem.h"
 #include "proto/model/built_image.h"
+#include "runtime/linux/build_cache.h"
 
 struct manage_call {
     struct images_call call;
@@ -65,6 +66,8 @@ static int prune_images(struct manage_call *c) {
                                   .unused_ms = q->unused_ms};
     const int r = image_prune(a->store, &p, &c->removed, &c->call.err);
     if (r < 0) return r;
+    if (*q->build_cache_of && a->paths)
+        return build_cache_remove_app(a->paths, q->build_cache_of, &c->call.err);
     if (q->until_roomy) return collection_run(&c->collection, a, &p, &c->removed, &c->call.err);
 
     if (!q->filtered && !q->unused_ms)

@@ -6,6 +6,9 @@
 /* APP with this suffix stands for all previews of APP, as the owner of variables and of an age key. No app has such a name. */
 #define PREVIEW_ALL_SUFFIX ".previews"
 
+/* Every preview has this variable, with its main host name. */
+#define PREVIEW_HOST_VARIABLE "ORLOP_PREVIEW_HOST"
+
 /* Preview.state */
 #define PREVIEW_COPYING "copying"
 #define PREVIEW_READY "ready"

@@ -3,10 +3,12 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/model/preview.h"
 #include "proto/model/tenant.h"
 #include "source_settings.h"
 
@@ -85,8 +87,17 @@ int variable_check(const Orlop__Variable *v, struct err *why) {
     return 0;
 }
 
+/* Variables belong to an app, or to all of its previews. */
+static int check_owner(const char *owner, struct err *why) {
+    char app[TENANT_FULL_MAX];
+    if (!str_ends(owner, PREVIEW_ALL_SUFFIX)) return source_check_app_name(tenant_bare(owner), why);
+    if (tenant_of(owner).set) return err_say(why, -EINVAL, "a tenant's apps have no previews");
+    snprintf(app, sizeof app, "%.*s", (int) (strlen(owner) - strlen(PREVIEW_ALL_SUFFIX)), owner);
+    return source_check_app_name(app, why);
+}
+
 int variables_check_change(const Orlop__VariableChangeRequest *r, struct err *why) {
-    int e = source_check_app_name(tenant_bare(r->app), why);
+    int e = check_owner(r->app, why);
     if (e < 0) return e;
     if (r->n_set > VARIABLES_PER_APP || r->n_remove > VARIABLES_PER_APP)
         return err_say(why, -EINVAL, "an app has at most %d variables and files",

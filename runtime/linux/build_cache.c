@@ -39,6 +39,15 @@ int build_cache_remove(const struct paths *p, uint64_t *ret_freed, struct err *e
     return 0;
 }
 
+int build_cache_remove_app(const struct paths *p, const char *app, struct err *err) {
+    char path[PATHS_FULL_MAX];
+    if (!*app || strpbrk(app, "/.")) return err_say(err, -EINVAL, "invalid app name");
+
+    auto_fd int apps = open(paths_state(p, "build/apps", path), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const int r = apps < 0 ? -errno : fd_remove_tree(apps, app);
+    return r < 0 && r != -ENOENT ? err_set(err, r, "cannot remove %s/%s", path, app) : 0;
+}
+
 /* The first call after a build starts the count. The file is removed with the cache. */
 static time_t cache_age_s(const struct paths *p) {
     char path[PATHS_FULL_MAX];

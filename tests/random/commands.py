@@ -3,7 +3,7 @@
 READ_ONLY = """
 app diff, app history, app ls, audit, backup ls, backup state, backup status, ca ls, canary ls, completion, config, context ls, context show,
 data ls, doctor, env ls, events, export, help, image history, image inspect, image ls, image save, images, inspect, job history, job ls, logs, ls,
-network inspect, network ls, node inspect, node ls, port, port-forward, ps, route logs, route ls, route stats, sandbox ls, secret inspect, secret ls,
+network inspect, network ls, node inspect, node ls, port, port-forward, preview ls, ps, route logs, route ls, route stats, sandbox ls, secret inspect, secret ls,
 sim, snapshot inspect, snapshot ls, stats, status, system df, task inspect, task ls, tenant inspect, tenant ls, token ls, top, version,
 image outdated, silence ls, source logs, source ls, source webhook, tenant usage, user ls, volume inspect, volume ls, volumes, wait, webhook ls, why
 """

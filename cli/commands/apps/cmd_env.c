@@ -14,6 +14,7 @@
 #include "env_import.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/model/preview.h"
 #include "proto/validate/variables.h"
 #include "source_commands.h"
 
@@ -40,8 +41,18 @@ static const struct usage ls_usage = {
     .line = "env ls [OPTIONS]",
     .summary = "List the stored variables and files of all apps, without their values."};
 
-#define DEPLOY_OPTION(flag)                                                                        \
-    { 0, "deploy", NULL, OPT_FLAG, flag, "then deploy the app's Git source again" }
+/* The options that all changes have. */
+struct change_options {
+    bool deploys, for_previews;
+};
+
+#define DEPLOY_OPTION(o)                                                                           \
+    { 0, "deploy", NULL, OPT_FLAG, &(o)->deploys, "then deploy the app's Git source again" }
+#define PREVIEWS_OPTION(o)                                                                         \
+    {                                                                                              \
+        0, "previews", NULL, OPT_FLAG, &(o)->for_previews,                                         \
+            "change the app's previews instead of the app"                                         \
+    }
 
 /* --- writing a change ------------------------------------------------------------------------ */
 
@@ -107,14 +118,33 @@ static int write_change(struct cli *cli, const struct usage *usage, Orlop__Varia
     return 0;
 }
 
+static int write_change_for_previews(struct cli *cli, const struct usage *usage,
+                                     Orlop__VariableChangeRequest q) {
+    auto_client struct client *c = NULL;
+    const char *app = q.app;
+    auto_free char *owner = need(mem_printf("%s" PREVIEW_ALL_SUFFIX, app));
+    struct err why = {0};
+    q.app = owner;
+    if (variables_check_change(&q, &why) < 0) return args_error(usage, "%s", why.text);
+
+    int r = client_open(cli, &c);
+    if (!r) r = client_require_feature(c, GATED_PREVIEWS);
+    if (!r) r = client_write(c, ORLOP__VARIABLE_METHOD__VARIABLE_CHANGE, &q);
+    if (!r) render_message("Saved for the next deployment of each preview of %s.", app);
+    return r;
+}
+
 /* The app is that of -p, or of the Compose project. */
 static int change_app(struct cli *cli, const struct usage *usage, Orlop__VariableChangeRequest *q,
-                      bool deploys) {
+                      struct change_options o) {
     auto_free char *app = NULL;
+    if (o.deploys && o.for_previews)
+        return args_error(usage, "--deploy and --previews are mutually exclusive");
     const int r = project_app(cli, false, &app);
     if (r) return r;
     q->app = app;
-    return write_change(cli, usage, q, deploys);
+    return o.for_previews ? write_change_for_previews(cli, usage, *q)
+                          : write_change(cli, usage, q, o.deploys);
 }
 
 /* --- set ------------------------------------------------------------------------------------- */
@@ -188,41 +218,45 @@ static int parse_assignments(const struct args *args, bool are_paths, struct are
 
 static int env_set(struct cli *cli, int argc, char **argv) {
     Orlop__VariableChangeRequest q = ORLOP__VARIABLE_CHANGE_REQUEST__INIT;
-    bool is_path = false, deploys = false;
+    bool is_path = false;
+    struct change_options options = {0};
     const struct opt opts[] = {{0, "path", NULL, OPT_FLAG, &is_path,
                                 "store stdin as the env file or secret's file at the path NAME"},
-                               DEPLOY_OPTION(&deploys),
+                               DEPLOY_OPTION(&options),
+                               PREVIEWS_OPTION(&options),
                                {0}};
     auto_args struct args args = {0};
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     int r = args_parse(cli, &set_usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
     r = parse_assignments(&args, is_path, &a, &q);
-    return r ? r : change_app(cli, &set_usage, &q, deploys);
+    return r ? r : change_app(cli, &set_usage, &q, options);
 }
 
 /* --- import, rm, ls -------------------------------------------------------------------------- */
 
 static int env_import(struct cli *cli, int argc, char **argv) {
     Orlop__VariableChangeRequest q = ORLOP__VARIABLE_CHANGE_REQUEST__INIT;
-    bool deploys = false;
-    const struct opt opts[] = {DEPLOY_OPTION(&deploys), {0}};
+    struct change_options options = {0};
+    const struct opt opts[] = {DEPLOY_OPTION(&options), PREVIEWS_OPTION(&options), {0}};
     auto_args struct args args = {0};
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     int r = args_parse(cli, &import_usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
     r = env_import_files(&(struct strv){.v = args.operands, .n = (size_t) args.n}, &a, &q);
     if (!r && !q.n_set) r = cli_fail(EXIT_USAGE, "there are no variables to import");
-    return r ? r : change_app(cli, &import_usage, &q, deploys);
+    return r ? r : change_app(cli, &import_usage, &q, options);
 }
 
 static int env_rm(struct cli *cli, int argc, char **argv) {
     Orlop__VariableChangeRequest q = ORLOP__VARIABLE_CHANGE_REQUEST__INIT;
-    bool are_paths = false, all = false, deploys = false;
+    bool are_paths = false, all = false;
+    struct change_options options = {0};
     const struct opt opts[] = {
         {0, "path", NULL, OPT_FLAG, &are_paths, "the NAMEs are the paths of stored files"},
         {0, "all", NULL, OPT_FLAG, &all, "remove all of the app's variables and files"},
-        DEPLOY_OPTION(&deploys),
+        DEPLOY_OPTION(&options),
+        PREVIEWS_OPTION(&options),
         {0}};
     auto_args struct args args = {0};
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
@@ -239,7 +273,7 @@ static int env_rm(struct cli *cli, int argc, char **argv) {
             return args_error(&rm_usage, "give names without values");
         q.remove[q.n_remove++] = are_paths ? file_named(name, &a) : env_parse_pair(name, &a);
     }
-    return change_app(cli, &rm_usage, &q, deploys);
+    return change_app(cli, &rm_usage, &q, options);
 }
 
 static const struct field fields[] = {{"App", "app", NULL, COLUMN, NULL},

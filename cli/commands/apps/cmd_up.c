@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* orlop up: converts the Compose file to a manifest, pins its images, applies it and waits until it is ready. */
+#include "cmd_up.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -157,6 +159,26 @@ static int settle(const struct cli *cli, struct up *up) {
     if (up->wait) up->detach = false;
     up->starts = mode_of(cli)->attaches && up->detach && !up->creates;
     return 0;
+}
+
+int up_deploy_preview(struct cli *cli, const char *app, bool builds, uint32_t timeout_s) {
+    struct up up = {.usage = &usage,
+                    .wait = true,
+                    .timeout_s = timeout_s,
+                    .for_preview = true,
+                    .images = {.build = builds, .no_build = !builds}};
+    const char *original = cli->project.name;
+    struct compose_project *p = NULL;
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    cli->project.name = app;
+    int r = settle(cli, &up);
+    if (!r) r = stored_variables_load_project(cli, NULL, &c, &p);
+    if (!r) r = deploy_app(cli, steal_ptr(&c), &up, &(struct args){0}, p, &a);
+    cli->project.name = original;
+    compose_project_free(p);
+    strv_fini(&up.affected);
+    return r;
 }
 
 int cmd_up(struct cli *cli, int argc, char **argv) {

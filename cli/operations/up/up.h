@@ -19,8 +19,9 @@ struct up_watcher {
 struct up {
     const struct usage *usage;
     bool detach, wait, follow, no_deps, force_recreate, recreate_deps, no_recreate, remove_orphans;
-    bool attaches; /* show container output; Ctrl-C stops the containers */
-    bool creates;  /* create containers without starting them */
+    bool for_preview; /* as in AppApplyRequest */
+    bool attaches;    /* show container output; Ctrl-C stops the containers */
+    bool creates;     /* create containers without starting them */
     bool renew_volumes, watch;
     struct up_watcher watcher;
     bool starts; /* with -d: until all have started, as Docker Compose does */

@@ -209,6 +209,7 @@ int up_write(struct client *c, struct up *up, const struct args *args, Orlop__Ap
     q->commit = up->images.cli->commit;
     q->start = !up->creates && !q->commit; /* a Git push does not undo `orlop stop` */
     q->create = up->creates;
+    q->for_preview = up->for_preview;
     q->has_timeout = up->attached.timeout != NULL;
     q->timeout_ms = up->timeout_ms;
     r = submit_apply_request(c, up, q, a);

@@ -8,6 +8,7 @@
 #include "proto/base/str.h"
 #include "proto/model/bind_image.h"
 #include "proto/model/built_image.h"
+#include "scheduler/state/previews.h"
 #include "scheduler/state/release/app_history.h"
 #include "state/images.h"
 
@@ -45,11 +46,17 @@ static bool is_own_name(const char *full, const char *app) {
            (str_starts(full, BIND_IMAGE_PREFIX) && tag && str_eq(tag + 1, app));
 }
 
+/* A preview may use the images of its original. */
+static bool is_image_of_original(const struct state *s, const char *app, const char *digest) {
+    const Orlop__Preview *m = state_preview(s, app);
+    return m && image_is_in_app_history(state_app(s, m->original), digest);
+}
+
 static bool deployer_may_run_image(const struct state *s, const char *app, const char *digest) {
     const Orlop__ImageName *m;
     bool local = false;
     if (image_is_in_app_history(state_app(s, app), digest)) return true;
-    if (was_promoted_to(s, app, digest)) return true;
+    if (was_promoted_to(s, app, digest) || is_image_of_original(s, app, digest)) return true;
     for (size_t i = 0; (m = images_next(s, &i));) {
         if (!str_eq(m->digest, digest) || m->origin != ORLOP__IMAGE_ORIGIN__IMAGE_FILE) continue;
         if (is_own_name(m->name, app)) return true;
@@ -129,7 +136,7 @@ int deployer_images_list_bases(const struct state *s, const Orlop__BuildPermissi
     for (size_t i = 0; (m = images_next(s, &i));) {
         if (m->origin != ORLOP__IMAGE_ORIGIN__IMAGE_FILE || !*m->digest) continue;
         if (is_own_name(m->name, ret->app) || is_permitted_base(permission, m->name) ||
-            image_is_in_app_history(app, m->digest))
+            image_is_in_app_history(app, m->digest) || is_image_of_original(s, ret->app, m->digest))
             ret->allowed_images[ret->n_allowed_images++] = m->digest;
         else
             ret->denied_images[ret->n_denied_images++] = m->digest;

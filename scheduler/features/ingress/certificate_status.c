@@ -3,6 +3,7 @@
 
 #include "proto/base/clock.h"
 #include "proto/identity/route_cert.h"
+#include "scheduler/features/ingress/state/routes.h"
 #include "state/acme_settings.h"
 #include "state/ingress_config.h"
 
@@ -60,12 +61,11 @@ static const char *describe_acme_order_blocker(struct describe *d, const char *h
         route_cert_format_time(ingress_certificate_due_ms(d->s, host) / 1000, next));
 }
 
-static char *describe_acme_cert_problem(struct describe *d, Orlop__RouteInfo *m) {
+static char *describe_acme_cert_problem(struct describe *d, const char *host, Orlop__RouteInfo *m) {
     static char acme[] = "acme", self_signed[] = "self-signed", none[] = "none";
     char at[ROUTE_CERT_TIME_MAX];
-    const Orlop__StoredCertificate *c = ingress_certificate(d->s, m->route->host);
-    const char *state = "it has no certificate",
-               *obstacle = describe_acme_order_blocker(d, m->route->host);
+    const Orlop__StoredCertificate *c = ingress_certificate(d->s, host);
+    const char *state = "it has no certificate", *obstacle = describe_acme_order_blocker(d, host);
     m->certificate = none;
     if (c && c->last->pem.len) {
         m->expires_unix_s = c->last->until_unix_s;
@@ -89,6 +89,7 @@ static char *describe_acme_cert_problem(struct describe *d, Orlop__RouteInfo *m)
 
 char *certificate_status(struct describe *d, const struct service *svc, Orlop__RouteInfo *m) {
     if (m->route->plain) return NULL;
-    return *m->route->certificate ? describe_user_cert_problem(d, svc, m)
-                                  : describe_acme_cert_problem(d, m);
+    return *m->route->certificate
+               ? describe_user_cert_problem(d, svc, m)
+               : describe_acme_cert_problem(d, routes_certificate_host(svc, m->route), m);
 }

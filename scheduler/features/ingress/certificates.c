@@ -229,12 +229,13 @@ static void begin_order(struct certificates *c, const char *host, bool renewal_i
 static bool self_sign_if_needed(void *ctx, struct service *svc, const Orlop__Route *r) {
     struct certificates *c = ctx;
     if (!r->self_signed || !ingress_needs_certificate(svc, r)) return false;
-    const Orlop__StoredCertificate *old = ingress_certificate(&c->sched->state, r->host);
+    const char *host = routes_certificate_host(svc, r);
+    const Orlop__StoredCertificate *old = ingress_certificate(&c->sched->state, host);
     int64_t now_s = clock_unix_ms() / 1000;
     /* A CA's certificate is never replaced: it may only seem expired, to a leader with a wrong clock. */
     if (old && old->last->pem.len && (*old->last->server || old->last->until_unix_s > now_s))
         return false;
-    op_run(&new_order(c, r->host)->op, self_sign);
+    op_run(&new_order(c, host)->op, self_sign);
     return true;
 }
 

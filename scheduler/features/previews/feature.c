@@ -1,6 +1,120 @@
 // SPDX-License-Identifier: Apache-2.0
+/* The methods of previews. See README.md. */
+#include <errno.h>
+#include <stdlib.h>
+
+#include "driver.h"
+#include "proto/base/mem.h"
+#include "proto/codec/list_limit.h"
+#include "scheduler/api/api.h"
+#include "scheduler/api/write.h"
 #include "scheduler/features/descriptors.h"
+#include "scheduler/features/snapshots/state/pb_list.h"
+#include "scheduler/state/rows.h"
+#include "state/hosts.h"
+#include "state/previews.h"
 
-static const struct method_binding methods[] = {{0}};
+static struct preview_driver *driver_of(const struct sched *s) {
+    return feature_data(s, &previews_feature);
+}
 
-const struct feature previews_feature = {.methods = methods};
+/* --- writes ---------------------------------------------------------------------------------- */
+
+static void configure(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    Orlop__PreviewConfigureRequest r = *(const Orlop__PreviewConfigureRequest *) (const void *) req;
+    pb_forget_unknown(&r.base);
+    api__write(s, stream, ORLOP__ENTRY__WHAT_PREVIEW_CONFIGURE, &r.base, r.request);
+}
+
+/* Only the scheduler ties a preview to a pull request, which exempts it from expiry. */
+static Orlop__PreviewRequest client_fields_of(const ProtobufCMessage *req) {
+    const Orlop__PreviewRequest *sent = (const void *) req;
+    Orlop__PreviewRequest r = ORLOP__PREVIEW_REQUEST__INIT;
+    r.request = sent->request;
+    r.app = sent->app;
+    r.name = sent->name;
+    r.ttl_ms = sent->ttl_ms;
+    return r;
+}
+
+static void open_preview(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__PreviewRequest r = client_fields_of(req);
+    const Orlop__Preview *m = previews_find(&s->state, &r);
+    if (m) preview_driver_retry(driver_of(s), m->app);
+    api__write(s, stream, ORLOP__ENTRY__WHAT_PREVIEW_OPEN, &r.base, r.request);
+}
+
+static void close_preview(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__PreviewRequest r = client_fields_of(req);
+    api__write(s, stream, ORLOP__ENTRY__WHAT_PREVIEW_CLOSE, &r.base, r.request);
+}
+
+/* --- the list -------------------------------------------------------------------------------- */
+
+static Orlop__Preview *describe_preview(const struct sched *s, const Orlop__Preview *row,
+                                        struct arena *a) {
+    char url[PREVIEW_URL_MAX];
+    Orlop__Preview *m = arena_alloc(a, sizeof *m);
+    if (!m) return NULL;
+    *m = *row;
+    m->n_image_names = m->n_image_digests = 0;
+    m->url = arena_strdup(a, previews_url(&s->state, row->app, url));
+    m->error = arena_strdup(a, preview_driver_error(driver_of(s), row->app));
+    return m;
+}
+
+static int compare_previews(const void *a, const void *b) {
+    return strcmp((*(Orlop__Preview *const *) a)->app, (*(Orlop__Preview *const *) b)->app);
+}
+
+static void send_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const char *app = ((const Orlop__PreviewListRequest *) (const void *) req)->app;
+    Orlop__PreviewList list = ORLOP__PREVIEW_LIST__INIT;
+    const Orlop__PreviewSettings *settings;
+    const Orlop__Preview *m;
+    SCOPED_ARENA(a, API_BUDGET_BYTES);
+    for (size_t i = 0; (m = rows_next(&s->state.previews, &i));)
+        if (!*app || str_eq(m->original, app))
+            PB_LIST_ADD(&a, &list, previews, describe_preview(s, m, &a));
+    for (size_t i = 0; (settings = rows_next(&s->state.preview_settings, &i));)
+        if (!*app || str_eq(settings->app, app)) PB_LIST_ADD(&a, &list, settings, settings);
+    if (a.exhausted) {
+        bus_fail(stream, -ENOMEM, "out of memory");
+        return;
+    }
+
+    if (list.n_previews)
+        qsort(list.previews, list.n_previews, sizeof *list.previews, compare_previews);
+    LIST_TRUNCATE(&list, previews, LIST_FIRST);
+    bus_respond_pb(stream, &list.base);
+}
+
+/* --- the feature ----------------------------------------------------------------------------- */
+
+static void start(struct sched *s) {
+    preview_driver_start(driver_of(s), s);
+}
+
+static void tick(struct sched *s, bool may_plan) {
+    preview_driver_tick(driver_of(s), may_plan);
+}
+
+static void fini(struct sched *s) {
+    preview_driver_fini(driver_of(s));
+}
+
+static const struct method_binding methods[] = {
+    {ORLOP__PREVIEW_METHOD__PREVIEW_CONFIGURE, .handler = configure},
+    {ORLOP__PREVIEW_METHOD__PREVIEW_OPEN, .handler = open_preview},
+    {ORLOP__PREVIEW_METHOD__PREVIEW_CLOSE, .handler = close_preview},
+    {ORLOP__PREVIEW_METHOD__PREVIEW_LIST, .handler = send_list},
+    {0},
+};
+
+const struct feature previews_feature = {
+    .methods = methods,
+    .data_size = sizeof(struct preview_driver),
+    .start = start,
+    .tick = tick,
+    .fini = fini,
+};

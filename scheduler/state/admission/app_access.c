@@ -14,6 +14,7 @@
 #include "proto/validate/host_access.h"
 #include "scheduler/state/data/locality.h"
 #include "scheduler/state/data/volname.h"
+#include "scheduler/state/previews.h"
 #include "scheduler/state/release/app_history.h"
 #include "scheduler/state/rows.h"
 
@@ -21,7 +22,8 @@ enum { ITEM_MAX = 1 << 20, REFUSED_MAX = 160, SHOWN_MAX = 90 };
 
 struct walk {
     const struct state *state;
-    const struct app *app; /* NULL: a new one */
+    const struct app *app;      /* NULL: a new one */
+    const struct app *original; /* NULL unless APP is a preview */
     const Orlop__App *manifest;
     const Orlop__Service *service; /* NULL: none */
     struct map given;
@@ -165,6 +167,7 @@ static bool is_host_shared(const struct walk *w, const char *host) {
 /* On a host that another app uses too, a new path would take requests away from it. */
 static void walk_route(struct walk *w, const Orlop__Route *r) {
     auto_free char *host = mem_printf("the host name %s", r->host);
+    if (w->original) return; /* the scheduler has chosen a preview's host names */
     if (!w->app && !is_host_shared(w, r->host)) return;
     if (!record_or_is_granted(w, host))
         add_denied_item(w, host);
@@ -190,6 +193,10 @@ static void walk_addresses(struct walk *w, const Orlop__Service *s) {
         const Orlop__Port *p = s->ports[i];
         const char *protocol = p->protocol == ORLOP__PORT__PROTOCOL__UDP ? "udp" : "tcp";
         const char *ip = *p->host_ip ? p->host_ip : "every address";
+        if (w->original) { /* and all of its ports */
+            require_grant(w, "a port for %u/%s on %s", p->target, protocol, ip);
+            continue;
+        }
         if (p->first) require_grant(w, "ports %u-%u/%s on %s", p->first, p->last, protocol, ip);
         /* The scheduler chooses a replica's own port again. */
         const bool fixed = p->published && (w->recording || !p->slot);
@@ -206,21 +213,26 @@ static bool has_default_name(const struct walk *w, const char *name, const char 
     return str_starts(name, w->manifest->name) && name[n] == '_' && str_eq(name + n + 1, key);
 }
 
-static bool is_recorded_as_own(const struct walk *w, const char *volume) {
+static const char *recorded_owner(const struct walk *w, const char *volume) {
     const Orlop__DataEntry *e;
     for (size_t i = 0; (e = rows_next(&w->state->data_records, &i));)
-        if (str_eq(e->name, volume)) return str_eq(e->app, w->manifest->name);
-    return false;
+        if (str_eq(e->name, volume)) return e->app;
+    return NULL;
 }
 
 /* "a_b_c" is the default name of volume b_c in app a, and of volume c in app a_b. */
 static bool is_volume_used_by_other_app(const struct walk *w, const char *volume) {
     if (volname_user(w->state, volume, w->app)) return true;
-    return locality_node(w->state, volume) && !is_recorded_as_own(w, volume);
+    if (!locality_node(w->state, volume)) return false;
+
+    /* No volume had a preview's prefix when the preview was created. */
+    const char *owner = recorded_owner(w, volume);
+    return owner ? !str_eq(owner, w->manifest->name) : !w->original;
 }
 
 static bool is_own_volume(const struct walk *w, const Orlop__Volume *v) {
-    return !v->external && !v->n_options && has_default_name(w, v->name, v->key);
+    const bool is_renamed = w->original && !w->recording;
+    return !v->external && !v->n_options && (is_renamed || has_default_name(w, v->name, v->key));
 }
 
 static void walk_volume(struct walk *w, const Orlop__Volume *v) {
@@ -228,7 +240,8 @@ static void walk_volume(struct walk *w, const Orlop__Volume *v) {
     if (!w->recording && own && !is_volume_used_by_other_app(w, v->name)) return;
     struct buf b;
     buf_init(&b, ITEM_MAX);
-    buf_printf(&b, "the %svolume %s\n", own ? "existing " : "", v->name);
+    buf_printf(&b, "the %svolume %s\n", own ? "existing " : "",
+               w->original && !own ? v->key : v->name);
     for (size_t i = 0; i < v->n_options; i++) append_message_as_hex(&b, &v->options[i]->base);
     if (!record_or_is_granted(w, buf_error(&b) ? NULL : buf_str(&b)))
         add_denied_item(w, buf_str(&b));
@@ -328,11 +341,21 @@ static void walk_app(struct walk *w, const Orlop__App *app, const struct strv *o
     }
 }
 
+/* A preview may do what its original may. Its own revisions grant nothing: the first is the scheduler's, and is not confined. */
+static void record_grants(struct walk *w) {
+    walk_app(w, last_admin_manifest(w->original ? w->original : w->app), &(struct strv){0});
+    if (w->original)
+        require_grant(w, "the DNS names of app %s", w->original->name);
+    else
+        record_own_volumes(w);
+}
+
 int app_access_check(const struct state *s, const struct app *a, const Orlop__App *next,
                      const struct strv *only, struct err *why) {
     struct walk w = {.state = s, .app = a, .recording = true};
-    if (a) walk_app(&w, last_admin_manifest(a), &(struct strv){0});
-    if (a) record_own_volumes(&w);
+    const Orlop__Preview *preview = a ? state_preview(s, a->name) : NULL;
+    if (preview) w.original = state_app(s, preview->original);
+    if (a) record_grants(&w);
     w.recording = false;
     walk_app(&w, next, only);
     if (a) walk_kept_services(&w, only);

@@ -9,6 +9,7 @@
 #include "data_inventory.h"
 #include "data_unsaved.h"
 #include "proto/base/subpath.h"
+#include "scheduler/state/previews.h"
 #include "scheduler/state/rows.h"
 #include "scheduler/state/rules.h"
 #include "volname.h"
@@ -20,6 +21,7 @@ static char opted_out[] = "its service has `backup: false`",
             outside_project[] = "it is outside the project directory",
             diverged_copy[] = "it is a diverged copy",
             removed_container[] = "its container was removed",
+            preview_data[] = "it belongs to a preview",
             temporary_container[] = "its container is temporary", no_text[] = "";
 
 /* --- entries --- */
@@ -108,6 +110,7 @@ static void add_entry_if_selected(struct collector *c, Orlop__DataEntry e) {
         return;
     const struct app *a = state_app(c->s, e.app);
     if (a && a->spec->app->verification) e.excluded = temporary_container;
+    if (state_preview(c->s, e.app)) e.excluded = preview_data;
     if (e.diverged && !e.lost) e.excluded = e.unsaved ? removed_container : diverged_copy;
     const Orlop__DataEntry *known = map_get(&c->entries, data_key(&e, key));
     if (known && (!*known->excluded || *e.excluded)) return;

@@ -4,6 +4,7 @@
 #include "data_inventory.h"
 #include "data_policy.h"
 #include "proto/base/str.h"
+#include "scheduler/state/previews.h"
 #include "scheduler/state/rules.h"
 
 static bool can_be_saved(const struct task *t) {
@@ -16,7 +17,7 @@ static bool is_temporary(const struct task *t) {
     const Orlop__App *app = t->spec->app;
     const Orlop__OneOff *oneoff = t->def->def->oneoff;
     return (oneoff && oneoff->run) || !t->node || rule_forgotten(t) || app->verification ||
-           app->remove_ended;
+           app->remove_ended || state_preview(t->service->app->state, t->service->app->name);
 }
 
 /* The UNSAVED_* parts of T that its service does not want in a snapshot. */

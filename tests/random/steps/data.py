@@ -164,6 +164,19 @@ async def clone(world: World) -> None:
     await world.orlop("down -v -p copy")
 
 
+@step("preview enable, preview up, preview rm, preview disable", needs="!failure", share=0.15, overlap="never")
+async def preview(world: World) -> None:
+    """Neither the preview nor its removal may affect the original."""
+    file = world.machines.directory / "preview" / "compose.yaml"
+    file.parent.mkdir(exist_ok=True)
+    file.write_text("{services: {db: {image: server, pull_policy: never, command: [/server, web, '1', '200'], stop_signal: SIGKILL, "
+                    "volumes: ['data:/data']}}, volumes: {data: }}")
+    await world.orlop(f"preview enable {app.NAME} --domain preview.test")
+    await world.orlop(f"-p {app.NAME} -f {file} preview up branch --wait-timeout 60")
+    await world.orlop(f"-p {app.NAME} preview rm branch --wait-timeout 60")
+    await world.orlop(f"preview disable {app.NAME}")
+
+
 @step("move", needs="!staged", share=0.4, service="db db queue files web", to="m1 m2 m3")
 async def move(world: World, service: str, to: str) -> None:
     await world.orlop(f"move --binds {service} {to}", downtime=app.targets_of(service, world.features))

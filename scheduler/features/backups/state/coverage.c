@@ -11,6 +11,7 @@
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/features/snapshots/state/selection.h"
 #include "scheduler/features/snapshots/state/snaps.h"
+#include "scheduler/state/previews.h"
 #include "scheduler/state/rows.h"
 
 enum { BACKUP_TEXT_MAX = 640, COVERAGE_LINES_MAX = 1000 };
@@ -112,12 +113,19 @@ void coverage_list_omitted(struct arena *a, const struct state *s,
     if (out->n_not_covered >= COVERAGE_LINES_MAX) PB_LIST_ADD_WORD(a, out, not_covered, "and more");
 }
 
+struct image_search {
+    const struct state *state;
+    struct map *found;
+};
+
 static int add_image_name(void *ctx, const struct image_holder *h) {
-    return h->app->verification ? 0 : map_set(ctx, h->digest, h->image);
+    const struct image_search *x = ctx;
+    const bool is_preview = !*h->app->tenant && state_preview(x->state, h->app->name);
+    return h->app->verification || is_preview ? 0 : map_set(x->found, h->digest, h->image);
 }
 
 int coverage_add_images(const struct state *s, unsigned holders, struct map *images) {
-    return local_images_visit(s, holders, add_image_name, images);
+    return local_images_visit(s, holders, add_image_name, &(struct image_search){s, images});
 }
 
 Orlop__BackupImages *coverage_list_saved_images(struct arena *a, const Orlop__BackupCatalog *c) {

@@ -193,15 +193,16 @@ static int compare_tenants_round_robin(const char *turn, const char *a, const ch
 static bool select_if_more_urgent(void *ctx, struct service *svc, const Orlop__Route *r) {
     struct most_due *d = ctx;
     const char *tenant = svc->app->spec->app->tenant;
+    const char *host = routes_certificate_host(svc, r);
     if (!ingress_needs_certificate(svc, r) ||
-        !acme_settings_can_order(ingress_settings(d->s)->routing, r->host))
+        !acme_settings_can_order(ingress_settings(d->s)->routing, host))
         return false;
-    int64_t ms = ingress_certificate_due_ms(d->s, r->host);
+    int64_t ms = ingress_certificate_due_ms(d->s, host);
     if (!ms && *tenant) ms = d->now_ms; /* renewals precede a tenant's new hosts */
     int order = d->host ? compare_tenants_round_robin(d->turn, tenant, d->tenant) : -1;
     if (ms > d->now_ms || order > 0 || (!order && ms >= d->ms)) return false;
     d->tenant = tenant;
-    d->host = r->host;
+    d->host = host;
     d->ms = ms;
     return false;
 }
@@ -250,7 +251,7 @@ static int store_certificate(struct routing *r, const Orlop__StoredCertificate *
 
 /* Returns true, which stops the iteration, if memory runs out. */
 static bool collect_host(void *hosts, struct service *svc, const Orlop__Route *r) {
-    return map_set(hosts, r->host, svc) < 0;
+    return map_set(hosts, routes_certificate_host(svc, r), svc) < 0;
 }
 
 /* The certificate limit exceeds the route limit, so a full table has an unused entry. */
@@ -270,7 +271,8 @@ static int drop_unused_certificate(struct state *s) {
 static bool emit_certificate_event(void *ctx, struct service *svc, const Orlop__Route *r) {
     const Orlop__EntryCertificate *e = ctx;
     char text[ROUTING_TEXT_MAX];
-    if (!str_eq(r->host, e->host) || r->plain || *r->certificate) return false;
+    if (!str_eq(routes_certificate_host(svc, r), e->host) || r->plain || *r->certificate)
+        return false;
     snprintf(text, sizeof text, "%s: %s", e->host,
              !e->pem.len  ? e->refusal
              : *e->server ? "given"

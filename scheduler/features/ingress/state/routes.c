@@ -3,12 +3,15 @@
 
 #include <errno.h>
 
+#include "acme_settings.h"
+#include "ingress_config.h"
 #include "proto/model/setting_versions.h"
 #include "proto/model/state_version.h"
 #include "proto/validate/route.h"
 #include "proto/validate/route_options.h"
 #include "scheduler/features/tenants/state/tenants.h"
 #include "scheduler/state/changes.h"
+#include "scheduler/state/previews.h"
 #include "scheduler/state/release/release.h"
 #include "scheduler/state/shares.h"
 
@@ -68,6 +71,16 @@ int routes_basic_auth_users(const struct spec *p, const Orlop__Route *r, Protobu
     return 0;
 }
 
+/* A certificate for each preview would soon reach the CA's rate limit. Only the DNS challenge can give a wildcard. */
+const char *routes_certificate_host(const struct service *svc, const Orlop__Route *r) {
+    const struct state *s = svc->app->state;
+    const Orlop__Preview *preview = state_preview(s, svc->app->name);
+    const Orlop__PreviewSettings *m = preview ? state_preview_settings(s, preview->original) : NULL;
+    const bool is_covered = m && route_matches_pattern(r->host, m->hosts) &&
+                            acme_settings_use_dns(ingress_settings(s)->routing, m->domain);
+    return is_covered ? m->hosts : r->host;
+}
+
 bool routes_each(const struct state *s, routes_visit fn, void *ctx) {
     void *value;
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
@@ -84,7 +97,8 @@ bool routes_each(const struct state *s, routes_visit fn, void *ctx) {
 }
 
 static bool mark_routed_service_changed(void *host, struct service *svc, const Orlop__Route *r) {
-    if (!host || str_eq(host, r->host)) state__touch_service(svc->app->state, svc);
+    if (!host || str_eq(host, routes_certificate_host(svc, r)))
+        state__touch_service(svc->app->state, svc);
     return false;
 }
 

@@ -6,6 +6,7 @@
 #include "binds.h"
 #include "clone_app.h"
 #include "clone_context.h"
+#include "clone_inert.h"
 #include "data_only.h"
 #include "info.h"
 #include "pb_list.h"
@@ -31,6 +32,7 @@ struct cloning {
     Orlop__Swap *swap;
     const char *substitute;
     bool verification;
+    bool inert; /* for a preview: clone_inert.h */
 };
 
 /* Chooses the node for data that the original has on node WAS. All unavailable nodes share one
@@ -235,6 +237,14 @@ static bool needs_each_slot(const struct cloning *c, const struct spec_service *
     return !spec_is_global(def);
 }
 
+/* An inert service has no replicas, but its later definition needs the volumes of all that the original has. */
+static uint32_t slots_with_volumes(const struct cloning *c, const struct spec_service *def) {
+    struct slots unused = {0};
+    const uint32_t n =
+        c->inert ? initial_replicas(c, spec_find(c->original, def->def->name), &unused) : 0;
+    return n ? n : 1;
+}
+
 static int clone_service(struct cloning *c, const struct spec_service *def, struct err *why) {
     struct slots taken = {0};
     uint32_t replicas = initial_replicas(c, def, &taken);
@@ -244,9 +254,10 @@ static int clone_service(struct cloning *c, const struct spec_service *def, stru
     PB_LIST_ADD_WORD(c->arena, c->swap, services, def->def->name);
     for (uint32_t slot = 1; !r && slot <= replicas; slot++)
         if (each || slot == 1 || slots_has(&taken, slot)) r = clone_container(c, def, slot, why);
-    for (size_t i = 0; !r && !replicas && i < def->def->n_mounts; i++)
-        if (def->def->mounts[i]->kind == ORLOP__MOUNT__KIND__VOLUME)
-            r = clone_volume(c, def, def->def->mounts[i]->source, 1, why);
+    for (uint32_t slot = 1, last = replicas ? 0 : slots_with_volumes(c, def); slot <= last; slot++)
+        for (size_t i = 0; !r && i < def->def->n_mounts; i++)
+            if (def->def->mounts[i]->kind == ORLOP__MOUNT__KIND__VOLUME)
+                r = clone_volume(c, def, def->def->mounts[i]->source, slot, why);
     for (size_t i = had; !r && !replicas && i < c->swap->n_fills; i++)
         r = check_node_accepts(state_node(c->s, c->swap->fills[i]->node), def, why);
     return r;
@@ -305,6 +316,7 @@ static int plan_clone_of(struct cloning *c, const Orlop__App *original,
     int r = spec_copy(original, c->snap->revision, &c->original);
     if (!r) r = spec_seal(c->original);
     if (!r) r = check_selection(c, why);
+    if (!r && c->inert) r = clone_make_inert(c->arena, ret->manifest, c->snap);
     if (!r) r = clone_app(c->arena, ret->manifest, &o, c->swap, why);
     if (!r) r = admit_clone(c, ret->manifest, why);
     for (size_t i = 0; !r && i < c->spec->app->n_services; i++)
@@ -330,6 +342,15 @@ int clone_plan_test_restore(struct arena *a, const struct state *s, const Orlop_
     return plan_clone_of(&c, snaps_manifest(s, m->manifest), ret, why);
 }
 
+int clone_plan_preview(struct arena *a, const struct state *s, const Orlop__Snap *m,
+                       const Orlop__App *original, char *name, Orlop__SwapBeginRequest *ret,
+                       struct err *why) {
+    Orlop__AppCloneRequest q = ORLOP__APP_CLONE_REQUEST__INIT;
+    struct cloning c = {.arena = a, .s = s, .snap = m, .asked = &q, .inert = true};
+    q.name = name;
+    return plan_clone_of(&c, original, ret, why);
+}
+
 /* The parts that C will have, without their trees. */
 static void add_expected_snapshot_parts(struct choice *c) {
     const char *node;
@@ -349,12 +370,12 @@ static void add_expected_snapshot_parts(struct choice *c) {
     }
 }
 
-int clone_precheck(struct arena *a, const struct state *s, const Orlop__AppCloneRequest *q,
-                   struct err *why) {
+static int precheck(struct arena *a, const struct state *s, const Orlop__AppCloneRequest *q,
+                    bool inert, struct err *why) {
     Orlop__SwapBeginRequest unused = ORLOP__SWAP_BEGIN_REQUEST__INIT;
     const struct app *app = state_app(s, q->app);
     struct choice choice;
-    struct cloning c = {.arena = a, .s = s, .snap = &choice.snap, .asked = q};
+    struct cloning c = {.arena = a, .s = s, .snap = &choice.snap, .asked = q, .inert = inert};
     if (!app) return err_say(why, -ENOENT, "no such app: %s", tenant_bare(q->app));
     int r = selection_make_with(&choice, app, NULL, 0, 0, q->binds ? SELECT_BINDS : 0, why);
     if (!r) add_expected_snapshot_parts(&choice);
@@ -362,4 +383,18 @@ int clone_precheck(struct arena *a, const struct state *s, const Orlop__AppClone
     if (!r) r = plan_clone_of(&c, choice.spec->app, &unused, why);
     selection_fini(&choice);
     return r;
+}
+
+int clone_precheck(struct arena *a, const struct state *s, const Orlop__AppCloneRequest *q,
+                   struct err *why) {
+    return precheck(a, s, q, false, why);
+}
+
+int clone_precheck_preview(struct arena *a, const struct state *s, char *original, char *name,
+                           struct err *why) {
+    Orlop__AppCloneRequest q = ORLOP__APP_CLONE_REQUEST__INIT;
+    q.app = original;
+    q.name = name;
+    q.binds = true;
+    return precheck(a, s, &q, true, why);
 }

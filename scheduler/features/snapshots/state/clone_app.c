@@ -15,6 +15,7 @@
 #include "proto/model/shared_ns.h"
 #include "proto/model/standby.h"
 #include "proto/validate/check.h"
+#include "scheduler/features/previews/state/manifest.h"
 #include "scheduler/state/data/locality.h"
 
 enum { CLONE_PORT_FIRST = 32768, CLONE_PORT_LAST = 60999 };
@@ -43,6 +44,10 @@ static printf_like(2, 3) void note_change(struct renaming *c, const char *fmt, .
 
 static bool runs_beside_original(const struct renaming *c) {
     return !c->later || c->later->original;
+}
+
+static bool is_preview(const struct renaming *c) {
+    return c->later && c->later->preview;
 }
 
 static char *prefix_with_app(struct renaming *c, char between, const char *rest) {
@@ -152,7 +157,7 @@ static int check_isolated(struct renaming *c, const Orlop__Service *d, struct er
     if (str_eq(d->network_mode, "host"))
         return err_say(why, -EINVAL,
                        "%s uses the host network, so its clone's ports would conflict", d->name);
-    if (c->options->verification && has_host_access(d))
+    if ((c->options->verification || is_preview(c)) && has_host_access(d))
         return err_say(why, -EINVAL, "%s has access to its node, so its clone cannot be isolated",
                        d->name);
     if (shared_ns_any_container(d))
@@ -169,7 +174,8 @@ static int check_isolated(struct renaming *c, const Orlop__Service *d, struct er
 static void use_ephemeral_ports(struct renaming *c, Orlop__Service *d) {
     for (size_t i = 0; i < d->n_ports; i++) {
         Orlop__Port *p = d->ports[i];
-        if (c->later && !clone_original_has_port(c->later, p)) continue;
+        /* A port that only a preview has would conflict with the next preview. */
+        if (c->later && !is_preview(c) && !clone_original_has_port(c->later, p)) continue;
         note_change(c, "%s is published on other ports: `orlop -p %s ps` shows them", d->name,
                     c->app->name);
         p->published = 0;
@@ -209,10 +215,10 @@ static void drop_routes(struct renaming *c, Orlop__Service *d) {
     d->n_routes = 0;
     for (size_t k = 0; k < had; k++) {
         Orlop__Route *route = d->routes[k];
-        if (c->later && !clone_original_has_host(c->later, route->host))
-            d->routes[d->n_routes++] = route;
-        else
-            for (size_t i = 0; i < d->n_networks; i++) add_alias(c, d->networks[i], route->host);
+        const bool is_taken = !c->later || clone_original_has_host(c->later, route->host);
+        if (!is_taken || is_preview(c)) d->routes[d->n_routes++] = route; /* renamed later */
+        for (size_t i = 0; is_taken && *route->host != '*' && i < d->n_networks; i++)
+            add_alias(c, d->networks[i], route->host);
     }
 
     bool had_labels = drop_traefik_labels(d->labels, &d->n_labels);
@@ -277,6 +283,11 @@ static void drop_data_policies(struct renaming *c, Orlop__Service *d) {
     }
 }
 
+static void exclude_from_backups(struct renaming *c, Orlop__Service *d) {
+    if (!d->snapshot) d->snapshot = pb_list_new(c->arena, &orlop__snapshot_policy__descriptor);
+    if (d->snapshot) d->snapshot->no_backup = true;
+}
+
 static void adapt_service_for_clone(struct renaming *c, Orlop__Service *d) {
     /* A rollback sends a definition that is already renamed, and `run` chooses its container's name. */
     const bool keeps_name = c->later && (*d->cloned_from || d->oneoff);
@@ -293,6 +304,7 @@ static void adapt_service_for_clone(struct renaming *c, Orlop__Service *d) {
         n->ipv4_address = n->ipv6_address = n->mac_address = dropped;
     }
     if (runs_beside_original(c)) drop_data_policies(c, d);
+    if (is_preview(c)) exclude_from_backups(c, d);
 }
 
 static bool has_volumes(const Orlop__Service *d) {
@@ -438,7 +450,8 @@ int clone_app_again(const struct state *s, Orlop__App *app, const struct strv *o
                     struct arena *a, struct strv *warnings, struct err *why) {
     struct clone_context context;
     if (!clone_context_find(s, app, &context)) return 0;
-    int r = check_app(app, why); /* its limits bound the work */
+    int r = context.preview ? preview_check_ready(context.preview, why) : 0;
+    if (!r) r = check_app(app, why); /* its limits bound the work */
     if (r < 0) return r;
 
     const struct clone_options defaults = {0};
@@ -451,11 +464,14 @@ int clone_app_again(const struct state *s, Orlop__App *app, const struct strv *o
                          .later = &context,
                          .only = only};
     r = adapt_app(&c, why);
-    if (r == -EINVAL) return err_wrap(why, r, "%s is a clone of %s", app->name, c.original);
+    const char *kind = context.preview ? "preview" : "clone";
+    if (r == -EINVAL) return err_wrap(why, r, "%s is a %s of %s", app->name, kind, c.original);
+    if (!r && context.preview) r = preview_rewrite_routes(s, app, only->n > 0, a, why);
+    if (!r && context.preview) r = preview_check_sharing(s, app, why);
 
     for (size_t i = 0; !r && i < changes.n_notes; i++) {
         char text[2 * ERR_TEXT_MAX];
-        snprintf(text, sizeof text, "clone of %s: %s", c.original, changes.notes[i]);
+        snprintf(text, sizeof text, "%s of %s: %s", kind, c.original, changes.notes[i]);
         r = strv_add(warnings, text);
     }
     return r;

@@ -9,6 +9,7 @@
 #include "scheduler/state/data/locality.h"
 #include "scheduler/state/data/removed_clones.h"
 #include "scheduler/state/policy.h"
+#include "scheduler/state/previews.h"
 #include "scheduler/state/release/release.h"
 
 bool clone_context_find(const struct state *s, const Orlop__App *manifest,
@@ -16,7 +17,9 @@ bool clone_context_find(const struct state *s, const Orlop__App *manifest,
     char buf[TENANT_FULL_MAX];
     *ret = (struct clone_context){.state = s};
     snprintf(ret->key, sizeof ret->key, "%s", state_app_key(s, manifest, buf));
-    ret->original_name = removed_clones_original_of(s, ret->key);
+    ret->preview = state_preview(s, ret->key);
+    ret->original_name =
+        ret->preview ? ret->preview->original : removed_clones_original_of(s, ret->key);
     if (!ret->original_name) return false;
 
     /* A clone may have taken the name of its removed original. */

@@ -12,6 +12,7 @@ struct clone_context {
     char key[TENANT_FULL_MAX]; /* in state.apps */
     char *original_name;
     const struct app *clone, *original; /* NULL: not deployed */
+    const Orlop__Preview *preview;      /* NULL: an ordinary clone */
 };
 
 /* False if the app of MANIFEST is not a clone. */

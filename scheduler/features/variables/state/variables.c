@@ -3,7 +3,9 @@
 
 #include <stdlib.h>
 
+#include "preview_variables.h"
 #include "proto/base/mem.h"
+#include "proto/model/preview.h"
 #include "proto/model/state_version.h"
 #include "proto/validate/variables.h"
 #include "scheduler/state/policy.h"
@@ -188,18 +190,29 @@ static int plan_change(const struct state *s, const Orlop__VariableChangeRequest
 
 /* --- the feature ----------------------------------------------------------------------------- */
 
-static int apply_entry(struct state *s, const Orlop__Entry *e, struct buf *response,
-                       struct err *why) {
+int variables_change(struct state *s, const Orlop__VariableChangeRequest *request,
+                     struct err *why) {
     struct planned_row c;
-    (void) response;
-    if (e->what_case != ORLOP__ENTRY__WHAT_VARIABLE_CHANGE) return ENTRY_NOT_HANDLED;
-    int r = plan_change(s, e->variable_change, &c, why);
+    int r = plan_change(s, request, &c, why);
     if (r == 0 && !c.row.n_variables)
-        free_row(map_del(&s->variables, c.row.app));
+        variables_remove_all(s, c.row.app);
     else if (r == 0 && c.differs)
         r = put_row(s, &c.row, why);
     planned_row_fini(&c);
     return r;
+}
+
+void variables_remove_all(struct state *s, const char *app) {
+    free_row(map_del(&s->variables, app));
+}
+
+static int apply_entry(struct state *s, const Orlop__Entry *e, struct buf *response,
+                       struct err *why) {
+    (void) response;
+    if (e->what_case != ORLOP__ENTRY__WHAT_VARIABLE_CHANGE) return ENTRY_NOT_HANDLED;
+    if (str_ends(e->variable_change->app, PREVIEW_ALL_SUFFIX))
+        return preview_variables_change_all(s, e->variable_change, why);
+    return variables_change(s, e->variable_change, why);
 }
 
 static int admit_write(const struct state *s, Orlop__Entry__WhatCase what, const void *request,

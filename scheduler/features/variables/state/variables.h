@@ -25,6 +25,11 @@ static inline uint64_t variables_version(const struct state *s, const char *app)
     return m ? m->changed_idx : 0;
 }
 
+/* For apply. A rejected change has no effect. */
+must_use int variables_change(struct state *s, const Orlop__VariableChangeRequest *request,
+                              struct err *why);
+void variables_remove_all(struct state *s, const char *app);
+
 /* Bytes, as the limits count them. */
 struct variables_usage {
     size_t all, of_tenants, of_tenant;
