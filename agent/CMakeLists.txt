@@ -19,7 +19,7 @@ add_library(orlop_agent_env STATIC prepare/env.c)
 target_link_libraries(orlop_agent_env PUBLIC orlop_options orlop_base)
 
 # Logs and processes as streams of the bus; uses the keeper link of the library below.
-add_library(orlop_agent_streams STATIC exec/attach.c exec/copy.c exec/exec.c exec/io.c logs/archive_files.c logs/logs.c logs/logwatch.c logs/retention.c)
+add_library(orlop_agent_streams STATIC exec/attach.c exec/copy.c exec/exec.c exec/io.c logs/archive_files.c logs/logs.c logs/logwatch.c logs/retention.c logs/search.c)
 target_link_libraries(orlop_agent_streams PUBLIC orlop_options orlop_base orlop_proto orlop_bus
   orlop_agent_env orlop_agent_threads orlop_keeper_client orlop_logfile orlop_tree PkgConfig::libuv)
 

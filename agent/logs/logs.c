@@ -17,6 +17,7 @@
 
 #include "agent/core/work_queue.h"
 #include "agent/logs/logwatch.h"
+#include "agent/logs/search.h"
 #include "api.pb-c.h"
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
@@ -38,6 +39,8 @@ enum {
     MESSAGE_MAX = LOGS_BATCH_BYTES + LOGS_BATCH_LINES * LINE_HEAD_MAX,
 };
 
+_Static_assert((int) LOGGING_GREP_MAX <= (int) LOG_PATTERN_MAX, "a valid search text must fit");
+
 struct source { /* one task of a request */
     struct request *request;
     char task[TASK_TEXT_MAX];
@@ -45,8 +48,10 @@ struct source { /* one task of a request */
     struct log_reader *reader;     /* NULL: its log is not there (yet) */
     struct selected_log *retained; /* NULL: the request listed the task */
     bool unnamed;                  /* its next line must carry the name and revision */
+    struct search *search;         /* filters READER, if the request is a search */
     struct log_line head;
-    size_t held; /* of the logs' HELD */
+    bool is_context, is_after_gap; /* HEAD, in a search */
+    size_t held;                   /* of the logs' HELD */
     bool has_head;
     bool done;
     bool dry; /* all was read; a change of the log or of the task's state wakes it */
@@ -60,6 +65,8 @@ struct request {
     bool follow, onlooker, history;
     struct log_selection selection;
     int64_t since, until, tail;
+    int64_t rotated_ns;         /* to report: rotation has deleted lines up to this time */
+    struct search_query *query; /* NULL: all lines */
     struct source *sources;
     size_t n_sources;
     size_t held;   /* of all sources */
@@ -101,6 +108,11 @@ static void maybe_free_logs(struct logs *l) {
     mem_free(l);
 }
 
+static void close_reader(struct source *s) {
+    search_free(steal_ptr(&s->search));
+    log_reader_free(steal_ptr(&s->reader));
+}
+
 static void maybe_free(struct request *q) {
     if (q->stream || q->opening) return;
     struct logs *l = q->logs;
@@ -108,7 +120,8 @@ static void maybe_free(struct request *q) {
     list_del(&q->in_ready);
     l->n_requests--;
     l->n_readers -= q->n_sources;
-    for (size_t i = 0; i < q->n_sources; i++) log_reader_free(q->sources[i].reader);
+    for (size_t i = 0; i < q->n_sources; i++) close_reader(&q->sources[i]);
+    mem_free(q->query);
     mem_free(q->sources);
     mem_free(q->selection.v);
     l->held -= q->held;
@@ -132,7 +145,10 @@ static void rest_source(struct source *s) {
     struct request *q = s->request;
     q->held -= s->held;
     q->logs->held -= s->held;
-    s->held = s->reader ? log_reader_trim(s->reader, s->has_head ? &s->head : NULL) : 0;
+    if (s->search)
+        s->held = search_trim(s->search);
+    else
+        s->held = s->reader ? log_reader_trim(s->reader, s->has_head ? &s->head : NULL) : 0;
     q->held += s->held;
     q->logs->held += s->held;
 }
@@ -146,8 +162,7 @@ static void source_done(struct source *s) {
     s->done = true;
     s->has_head = false;
     logwatch_forget(s->request->logs->watch, &s->waiter);
-    log_reader_free(s->reader);
-    s->reader = NULL;
+    close_reader(s);
     rest_source(s);
 }
 
@@ -191,6 +206,18 @@ static void finish(struct request *q, int error) {
 
 /* ---- opening ---- */
 
+static void note_rotation(const struct source *s) {
+    struct request *q = s->request;
+    const int64_t rotated_ns = log_reader_rotated_until(s->reader);
+    if (rotated_ns > q->since && rotated_ns > q->rotated_ns) q->rotated_ns = rotated_ns;
+}
+
+/* Whether the request also asks for the lines before the oldest one that S has. */
+static bool wants_older_lines(const struct source *s, int64_t tail) {
+    const struct request *q = s->request;
+    return tail < 0 || (q->history && q->since) || log_reader_tail_line_count(s->reader) < tail;
+}
+
 static int open_reader(struct source *s, int64_t tail, struct err *err) {
     struct request *q = s->request;
     char dir[PATHS_FULL_MAX];
@@ -200,11 +227,14 @@ static int open_reader(struct source *s, int64_t tail, struct err *err) {
         snprintf(dir, sizeof dir, "%s/logs/%s", q->logs->state, s->task);
         r = log_reader_open(dir, q->since, tail, &s->reader, err);
     }
-    int64_t rotated = r == 0 && q->history ? log_reader_rotated_until(s->reader) : 0;
-    if (rotated > q->since && rotated > q->selection.expired_ns) q->selection.expired_ns = rotated;
-    if (r == 0 && !q->follow) log_reader_stop_here(s->reader);
-    if (r == 0) (void) log_reader_trim(s->reader, NULL);
-    return r == -ENOENT ? 0 : r;
+    if (r < 0) return r == -ENOENT ? 0 : r;
+
+    if (wants_older_lines(s, tail)) note_rotation(s);
+    if (!q->follow) log_reader_stop_here(s->reader);
+    (void) log_reader_missed(s->reader); /* from now on it means rotation during the request */
+    (void) log_reader_trim(s->reader, NULL);
+    if (q->query) s->search = search_new(q->query, s->reader);
+    return q->query && !s->search ? err_set(err, -ENOMEM, "cannot search the log") : 0;
 }
 
 /* Lines that the tail of S's container has in later tasks; their ids go up. */
@@ -241,6 +271,7 @@ static void open_all(void *ctx) {
     for (size_t i = 0; i < q->n_sources && !q->err.code; i++)
         if (open_reader(&q->sources[i], q->tail, &q->err) == 0) q->err.code = 0;
     if (q->tail >= 0) share_tails(q);
+    if (q->query) return; /* a search runs on the loop, in slices, so that it can be cancelled */
     for (size_t i = 0; i < q->n_sources && !q->err.code; i++)
         if (find_first(&q->sources[i], &q->err) == 0) q->err.code = 0;
 }
@@ -276,6 +307,19 @@ static int too_long(struct request *q) {
         LOGS_HELD_BYTES >> 20);
 }
 
+static int read_head(struct source *s, bool flush) {
+    struct request *q = s->request;
+    if (!s->search)
+        return log_reader_next_within(s->reader, flush, &q->logs->steps, &s->head, &q->err);
+    struct search_result result;
+    const int r = search_next(s->search, flush, &q->logs->steps, &result, &q->err);
+    if (r != 1) return r;
+    s->head = result.line;
+    s->is_context = result.context;
+    s->is_after_gap = result.after_gap;
+    return 1;
+}
+
 /* Make S's next line its head, or find that it has ended. -EAGAIN: not within this turn. */
 static int advance(struct source *s) {
     struct request *q = s->request;
@@ -292,7 +336,8 @@ static int advance(struct source *s) {
         if (!live) source_done(s);
         return 0;
     }
-    r = log_reader_next_within(s->reader, !live, &q->logs->steps, &s->head, &q->err);
+    r = read_head(s, !live);
+    if (log_reader_missed(s->reader)) note_rotation(s);
     if (r < 0) return r;
     s->has_head = r == 1;
     s->dry = r == 0 && live && s->waiter.dir;
@@ -326,6 +371,8 @@ static void add_line(struct logs *l, size_t n, struct source *s) {
     line->stream = s->head.stream;
     line->time_unix_ns = s->head.time_unix_ns;
     line->partial = s->head.partial;
+    line->context = s->is_context;
+    line->after_gap = s->is_after_gap;
     line->text.data = (uint8_t *) l->text + l->text_len;
     line->text.len = s->head.len;
     memcpy(line->text.data, s->head.text, s->head.len);
@@ -339,11 +386,22 @@ static void add_line(struct logs *l, size_t n, struct source *s) {
     s->has_head = false;
 }
 
+static bool has_gaps(const struct request *q) {
+    return q->rotated_ns || q->selection.expired_ns || q->selection.skipped_ns;
+}
+
+/* Rotation has a message of its own, which an older scheduler reports as expiry. */
 static int send_gaps(struct request *q) {
     Orlop__LogBatch batch = ORLOP__LOG_BATCH__INIT;
-    batch.expired_unix_ns = q->selection.expired_ns;
-    batch.skipped_unix_ns = q->selection.skipped_ns;
-    q->selection.expired_ns = q->selection.skipped_ns = 0;
+    batch.rotated = q->rotated_ns != 0;
+    if (batch.rotated) {
+        batch.expired_unix_ns = q->rotated_ns;
+        q->rotated_ns = 0;
+    } else {
+        batch.expired_unix_ns = q->selection.expired_ns;
+        batch.skipped_unix_ns = q->selection.skipped_ns;
+        q->selection.expired_ns = q->selection.skipped_ns = 0;
+    }
     int r = bus_send_pb(q->stream, &batch.base);
     return r < 0 ? r : 1;
 }
@@ -415,13 +473,13 @@ static void one_batch(struct request *q) {
         return; /* writable() comes */
     }
     wake(q);
-    int r = q->selection.expired_ns || q->selection.skipped_ns ? send_gaps(q) : send_batch(q);
+    int r = has_gaps(q) ? send_gaps(q) : send_batch(q);
     if (r > 0 && ++q->turn % TURN_BATCHES) {
         list_add_head(&q->logs->ready, &q->in_ready);
         return;
     }
     if (r <= 0 || q->logs->awake > LOGS_AWAKE_MAX) rest(q);
-    if (r > 0 || (r == -EAGAIN && q->logs->steps == 0))
+    if (r > 0 || (r == -EAGAIN && q->logs->steps == 0) || (r == 0 && has_gaps(q)))
         make_ready(q);
     else if (r < 0)
         finish(q, r);
@@ -514,13 +572,25 @@ static const char *app_of(const struct logs *l, const Orlop__LogsRequest *m) {
     return m->n_retained ? m->retained[0]->app : "";
 }
 
+static struct search_query *query_new(const Orlop__LogsRequest *m) {
+    struct search_query *query = mem_alloc(sizeof *query);
+    if (!query) return NULL;
+    *query = (struct search_query){
+        .filter = {.before = m->before, .until_unix_ns = m->until_unix_ns}, .after = m->after};
+    log_pattern_init(&query->filter.pattern, m->grep, m->ignore_case);
+    return query;
+}
+
 /* TAKES the selection's list. */
 static struct request *request_new(struct logs *l, const Orlop__LogsRequest *m,
                                    struct log_selection *selection) {
     struct request *q = mem_zalloc(sizeof *q);
     if (!q) return NULL;
     q->sources = mem_array(m->n_tasks + selection->n + 1, sizeof *q->sources);
-    if (!q->sources) {
+    if (*m->grep) q->query = query_new(m);
+    if (!q->sources || (*m->grep && !q->query)) {
+        mem_free(q->sources);
+        mem_free(q->query);
         mem_free(q);
         return NULL;
     }
@@ -584,7 +654,8 @@ static bool exceeds_share(const struct logs *l, const Orlop__LogsRequest *m, siz
 static const char *refusal(const struct logs *l, const Orlop__LogsRequest *m, size_t n_retained,
                            int *ret_code) {
     *ret_code = EINVAL;
-    if (!m) return "the request for logs is malformed";
+    if (!m || logging_check_search(m->grep, m->before, m->after, NULL) < 0)
+        return "the request for logs is malformed";
     if (m->n_tasks > LOGS_TASKS_MAX) return "too many containers in one logs request";
     *ret_code = EBUSY;
     size_t n = m->n_tasks + n_retained;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Serves LOGS: merges tasks' log files (runtime/keeper/logfile.h) by time and streams them in batches. With follow,
  * the stream ends when all its tasks have ended. A slow client never blocks a container.
- * Runs on the event loop, one batch per iteration; the pool finds the tails.
+ * Runs on the event loop, one batch per iteration; the pool finds the tails. search.h filters the lines.
  * A tenant gets an eighth of LOGS_READERS_MAX, and viewers leave an eighth free. Above LOGS_HELD_BYTES of buffered
  * lines, a request of the tenant with the most is failed. */
 #ifndef ORLOP_AGENT_LOGS_LOGS_H
@@ -16,7 +16,7 @@
 enum {
     LOGS_TASKS_MAX = 1024,
     LOGS_READERS_MAX = 4096, /* across all requests; under 1 KiB each while idle */
-    LOGS_AWAKE_MAX = 64,     /* active readers: 20 KiB more each, plus partial lines */
+    LOGS_AWAKE_MAX = 64, /* active readers: 20 KiB more each (68 in a search), plus partial lines */
     LOGS_HELD_BYTES = 16 << 20,
     LOGS_REMOVED_BYTES = 64 << 20, /* deleted files that a tenant's readers may keep open */
     LOGS_BATCH_LINES = 256,

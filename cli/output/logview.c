@@ -13,6 +13,7 @@
 
 #include "cli/client/client.h"
 #include "cli/client/open.h"
+#include "cli/client/state_version.h"
 #include "cli/core/duration.h"
 #include "cli/core/output_style.h"
 #include "log_cursor.h"
@@ -42,8 +43,9 @@ struct partial {
     struct buf text;
     char *name;
     uint64_t revision;
-    bool replaced, rejected;
+    bool replaced, rejected, context;
     int64_t time_unix_ns; /* of its first part */
+    bool after_gap;       /* likewise */
 };
 
 static const char *color_of(struct view *l, const char *name) {
@@ -79,14 +81,16 @@ static void write_prefix(struct view *l, const Orlop__LogLine *line) {
     }
     size_t n = strlen(name);
     if (n > l->width) l->width = n;
-    int len = snprintf(text, sizeof text, "%s%-*.*s  | %s", l->color ? color_of(l, line->name) : "",
-                       (int) l->width, PREFIX_MAX / 2, name, l->color ? "\033[0m" : "");
+    int len = snprintf(text, sizeof text, "%s%-*.*s  %c %s",
+                       l->color ? color_of(l, line->name) : "", (int) l->width, PREFIX_MAX / 2,
+                       name, line->context ? '-' : '|', l->color ? "\033[0m" : "");
     sink_write(&l->sink, text, len < PREFIX_MAX ? (size_t) len : PREFIX_MAX - 1);
 }
 
 static void begin_line(struct view *l, const Orlop__LogLine *line) {
     char stamp[DURATION_STAMP_MAX];
     if (*l->open) sink_write(&l->sink, "\n", 1);
+    if (line->after_gap && (l->rest.before || l->rest.after)) sink_write(&l->sink, "--\n", 3);
     if (!l->how.no_prefix) write_prefix(l, line);
     if (!l->how.stamps) return;
     duration_stamp(line->time_unix_ns, stamp);
@@ -125,6 +129,8 @@ static void write_json(struct view *l, const char *key, const Orlop__LogLine *li
                                     json_text((const char *) line->text.data, n - end)));
     if (line->revision)
         ensure(json_object_set_new(j, "revision", json_integer((json_int_t) line->revision)) == 0);
+    if (line->context) ensure(json_object_set_new(j, "context", json_true()) == 0);
+    if (line->after_gap) ensure(json_object_set_new(j, "after_gap", json_true()) == 0);
     if (!whole) ensure(json_object_set_new(j, "partial", json_true()) == 0);
     char *text = need(json_dumps(j, JSON_COMPACT | (l->tamed ? JSON_ENSURE_ASCII : 0)));
     sink_write(&l->sink, text, strlen(text));
@@ -177,6 +183,8 @@ static void write_partial(struct view *l, const char *key, struct partial *p, bo
     line.revision = p->revision;
     line.replaced = p->replaced;
     line.rejected = p->rejected;
+    line.context = p->context;
+    line.after_gap = p->after_gap;
     line.time_unix_ns = p->time_unix_ns;
     line.text.data = (uint8_t *) p->text.data;
     line.text.len = p->text.len;
@@ -193,7 +201,11 @@ static void take_line(struct view *l, const Orlop__LogLine *line) {
         write_text(l, key, line, true);
         return;
     }
-    if (p->text.len == 0) p->time_unix_ns = line->time_unix_ns;
+    if (p->text.len == 0) {
+        p->time_unix_ns = line->time_unix_ns;
+        p->context = line->context;
+        p->after_gap = line->after_gap;
+    }
     buf_add(&p->text, line->text.data, line->text.len);
     if (line->partial && p->text.len < LINE_MAX_BYTES && !buf_error(&p->text)) return;
     write_partial(l, key, p, !line->partial);
@@ -344,7 +356,11 @@ int logview_run(struct cli *cli, struct logview how, const Orlop__LogsRequest *q
     struct view l = {.how = how, .rest = *q, .counts = q->follow};
     struct client *c = NULL;
     int r = client_open(cli, &c);
-    if (r) return r;
+    if (!r && (*q->grep || q->all_apps)) r = client_require_feature(c, GATED_LOG_SEARCH);
+    if (r) {
+        client_close(c);
+        return r;
+    }
     arena_init(&l.arena, CLIENT_ARENA_MAX);
     if (q->tail == 0 && !q->since_unix_ns) l.rest.since_unix_ns = clock_unix_ns();
     l.color = !how.no_color && !how.no_prefix &&

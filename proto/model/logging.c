@@ -169,3 +169,14 @@ int logging_is_tag(const char *s, struct err *err) {
                ? logging_tag(s, &(struct logging_names){"", "", ""}, tag, sizeof tag, err)
                : err_say(err, -EINVAL, "a tag has at most %zu bytes", sizeof tag - 1);
 }
+
+int logging_check_search(const char *text, uint32_t before, uint32_t after, struct err *err) {
+    if (strlen(text) > LOGGING_GREP_MAX)
+        return err_say(err, -EINVAL, "the search text is longer than %d bytes", LOGGING_GREP_MAX);
+    if (strchr(text, '\n'))
+        return err_say(err, -EINVAL, "the search text cannot contain a newline");
+    if (before > LOGGING_CONTEXT_MAX || after > LOGGING_CONTEXT_MAX)
+        return err_say(err, -EINVAL, "a search can show at most %d lines of context",
+                       LOGGING_CONTEXT_MAX);
+    return 0;
+}

@@ -67,4 +67,10 @@ enum {
     LOGGING_SEARCH_MAX = 256, /* that one request reads on a node */
 };
 
+/* Limits of `logs --grep`. */
+enum { LOGGING_GREP_MAX = 256, LOGGING_CONTEXT_MAX = 100 };
+
+must_use int logging_check_search(const char *text, uint32_t before, uint32_t after,
+                                  struct err *err);
+
 #endif

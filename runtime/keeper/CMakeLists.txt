@@ -26,5 +26,5 @@ endif()
 add_library(orlop_keeper_client STATIC client.c outq.c packet.c)
 target_link_libraries(orlop_keeper_client PUBLIC orlop_options orlop_base orlop_pb_keeper
   PkgConfig::libprotobuf_c)
-add_library(orlop_logfile STATIC logfile.c logfile_tail.c)
+add_library(orlop_logfile STATIC logfile.c logfile_pattern.c logfile_skip.c logfile_tail.c)
 target_link_libraries(orlop_logfile PUBLIC orlop_options orlop_base)

@@ -216,10 +216,10 @@ struct segment {
     size_t len;
 };
 
-static ssize_t fill_block(struct log_reader *r) {
+ssize_t logfile__fill_block(struct log_reader *r) {
     if (r->pos >= r->block_at && r->pos < r->block_at + r->block_len)
         return (ssize_t) (r->block_at + r->block_len - r->pos);
-    ssize_t n = pread(r->data, r->block, BLOCK, (off_t) r->pos);
+    ssize_t n = pread(r->data, r->block, r->block_size, (off_t) r->pos);
     r->block_at = r->pos;
     r->block_len = n > 0 ? (size_t) n : 0;
     return n < 0 ? -errno : n;
@@ -249,7 +249,7 @@ static int next_segment(struct log_reader *r, struct segment *ret) {
     uint64_t end;
     const struct log_record *rec = find_record(r, &end);
     if (!rec) return 0;
-    ssize_t have = fill_block(r);
+    ssize_t have = logfile__fill_block(r);
     if (have <= 0) return (int) have;
     if ((uint64_t) have > end - r->pos) have = (ssize_t) (end - r->pos);
     *ret = (struct segment){.stream = stream_of(rec),
@@ -374,10 +374,10 @@ static bool in_a_line(const struct log_reader *r) {
 
 /* ---- rest ---- */
 
-static int wake(struct log_reader *r) {
+int logfile__wake(struct log_reader *r) {
     mem_free(steal_ptr(&r->kept));
     if (r->window) return 0;
-    r->window = mem_alloc(sizeof *r->window);
+    r->window = mem_alloc(sizeof *r->window + r->block_size);
     if (!r->window) return -ENOMEM;
     r->batch = r->window->batch;
     r->block = r->window->block;
@@ -404,9 +404,9 @@ size_t log_reader_trim(struct log_reader *r, struct log_line *line) {
     }
     if (!line) mem_free(steal_ptr(&r->kept)); /* it was used since the last rest */
     if (!r->window) return held + (r->kept ? line->len : 0);
-    if (line && line->text >= r->block && line->text < r->block + BLOCK) {
+    if (line && line->text >= r->block && line->text < r->block + r->block_size) {
         r->kept = mem_dup(line->text, line->len);
-        if (!r->kept) return held + sizeof *r->window;
+        if (!r->kept) return held + sizeof *r->window + r->block_size;
         line->text = r->kept;
         held += line->len;
     }
@@ -422,7 +422,7 @@ int log_reader_next(struct log_reader *r, bool flush, struct log_line *ret, stru
 
 int log_reader_next_within(struct log_reader *r, bool flush, uint64_t *steps, struct log_line *ret,
                            struct err *err) {
-    if (wake(r) < 0) return err_set(err, -ENOMEM, "cannot read the log");
+    if (logfile__wake(r) < 0) return err_set(err, -ENOMEM, "cannot read the log");
     for (bool asked = false;;) {
         if (r->completes && !in_a_line(r)) return 0; /* also behind a line that is left out */
         int n = step(r, ret);
@@ -542,7 +542,7 @@ bool log_reader_missed(struct log_reader *r) {
 static int set_up(struct log_reader *r, const char *dir, struct err *err) {
     r->dir = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
     if (r->dir < 0) return err_set(err, -errno, "cannot open %s", dir);
-    int e = wake(r);
+    int e = logfile__wake(r);
     return e < 0 ? err_set(err, e, "cannot read %s", dir) : 0;
 }
 
@@ -551,6 +551,7 @@ int log_reader_open(const char *dir, int64_t since_unix_ns, int64_t tail, struct
     struct log_reader *r = mem_zalloc(sizeof *r);
     if (!r) return err_set(err, -ENOMEM, "cannot read %s", dir);
     r->dir = r->data = r->index = -1;
+    r->block_size = BLOCK;
     r->since = since_unix_ns > 0 ? since_unix_ns : INT64_MIN;
     int e = set_up(r, dir, err);
     if (e == 0 && tail >= 0) {

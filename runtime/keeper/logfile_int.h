@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Log reader internals, shared by logfile.c and logfile_tail.c. */
+/* Log reader internals, shared by logfile.c, logfile_skip.c and logfile_tail.c. */
 #ifndef ORLOP_KEEPER_LOGFILE_INT_H
 #define ORLOP_KEEPER_LOGFILE_INT_H
+
+#include <sys/types.h>
 
 #include "logfile.h"
 
 enum {
-    BLOCK = 16 * 1024, /* a request may read a thousand tasks at once */
+    BLOCK = 16 * 1024,               /* a request may read a thousand tasks at once */
+    SEARCH_BLOCK = LOGFILE_LINE_MAX, /* after log_reader_use_large_blocks() */
     RECORDS_BATCH = 256,
     DAMAGE_SIZE = 160,
 };
@@ -25,7 +28,7 @@ struct assembler {
 /* The read cache, freed while idle. */
 struct window {
     struct log_record batch[RECORDS_BATCH];
-    char block[BLOCK];
+    char block[]; /* of the reader's `block_size` */
 };
 
 struct log_reader {
@@ -46,15 +49,17 @@ struct log_reader {
     size_t batch_n;
     char *block;
     uint64_t block_at;
-    size_t block_len;
+    size_t block_len, block_size;
     struct assembler lines[2];
     char *kept;      /* the line preserved by log_reader_trim */
     unsigned ending; /* bit set of streams whose open line ends here */
     int64_t since;
-    int64_t skip;          /* lines not handed out: what lies before the tail */
-    int64_t tail;          /* lines in the tail when the reader was opened */
-    int64_t begun;         /* lines started since the last seek, in both streams */
-    struct log_place from; /* resume position; earlier bytes are skipped */
+    int64_t skip;             /* lines not handed out: what lies before the tail */
+    int64_t tail;             /* lines in the tail when the reader was opened */
+    int64_t begun;            /* lines started since the last seek, in both streams */
+    struct log_place from;    /* resume position; earlier bytes are skipped */
+    struct log_mark searched; /* no match lies wholly between POS and here */
+    struct log_mark obstacle; /* nothing can be skipped until POS has passed it */
     bool missed;
     char damage[DAMAGE_SIZE];
 };
@@ -66,6 +71,11 @@ must_use int logfile__open_number(struct log_reader *r, uint32_t number);
 bool logfile__refresh(struct log_reader *r);
 /* Record N, or NULL when it is not there. */
 const struct log_record *logfile__record_at(struct log_reader *r, uint64_t n);
+
+/* Allocates the window, unless the reader has it. -ENOMEM. */
+must_use int logfile__wake(struct log_reader *r);
+/* Returns the number of bytes from POS on in the block, which is read if there are none; or a negative errno. */
+ssize_t logfile__fill_block(struct log_reader *r);
 
 /* Seeks in the open file. */
 void logfile__seek_to(struct log_reader *r, uint64_t pos);

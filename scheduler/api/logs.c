@@ -14,6 +14,8 @@
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/model/logging.h"
+#include "proto/model/setting_versions.h"
 #include "proto/model/tenant.h"
 #include "proto/validate/check.h"
 #include "scheduler/session/agents.h"
@@ -65,6 +67,8 @@ static void free_if_over(struct logs *l) {
     for (size_t i = 0; map_next(&l->tasks, &i, NULL, &value);) mem_free(value);
     map_fini(&l->tasks);
     map_fini(&l->absent);
+    map_fini(&l->outdated);
+    logs__clear_gaps(l);
     names_fini(&l->names);
     arena_fini(&l->arena);
     list_del(&l->in_sched);
@@ -231,7 +235,7 @@ static bool is_gone(const struct logs *l) {
     const Orlop__LogsRequest *r = l->req;
     for (size_t i = 0; i < r->n_services; i++)
         if (names_is_known_log_source(s, r->app, r->services[i], l->in_app)) return false;
-    return r->n_services || !state_app(s, r->app);
+    return r->n_services || (!r->all_apps && !state_app(s, r->app));
 }
 
 static void end_if_done(struct logs *l) {
@@ -286,9 +290,13 @@ static void client_writable(void *ctx, struct bus_stream *stream) {
 
 /* --- who is away ----------------------------------------------------------------------------- */
 
+bool logs__selects_app(const struct logs *l, const struct app *a) {
+    return l->req->all_apps ? tenant_same(l->req->app, a->name) : str_eq(a->name, l->req->app);
+}
+
 static bool wanted(const struct logs *l, const struct task *t) {
     const Orlop__LogsRequest *r = l->req;
-    if (!t->node || (l->in_app && !str_eq(t->service->app->name, r->app))) return false;
+    if (!t->node || (l->in_app && !logs__selects_app(l, t->service->app))) return false;
     if (r->revision && t->spec->revision != r->revision) return false;
     if (r->n_services) return names_match(&l->sched->state, r->app, &l->names, t);
     return !t->service->oneoff || jobs_run_of(t->service);
@@ -315,13 +323,19 @@ static bool name_absent(const struct logs *l, const struct node *n, char *ret, s
     return n_shown > 0;
 }
 
+/* The stream can end with only one error, so an earlier one becomes a note. */
+static struct err *next_failure(struct logs *l) {
+    if (l->failed.code) logs__add_note(l, "%s", l->failed.text);
+    return &l->failed;
+}
+
 /* Who does not follow must not take a part for the whole. Once for a node: each of its tasks may be read apart. */
 static void note_absent(struct logs *l, const struct node *n) {
     char names[ERR_TEXT_MAX];
     if (l->req->follow || map_get(&l->absent, n->name)) return;
     (void) !map_set(&l->absent, n->name, l); /* else it is done again */
     if (name_absent(l, n, names, sizeof names))
-        (void) err_say(&l->failed, -EHOSTDOWN,
+        (void) err_say(next_failure(l), -EHOSTDOWN,
                        "node %s is not connected: its logs of %s are missing", n->name, names);
 }
 
@@ -338,6 +352,23 @@ static void tell_absent(struct logs *l, const struct node *n) {
     m.n_notes = 1;
     if (map_set(&l->absent, n->name, l) == 0 && bus_send_pb(l->client, &m.base) < 0)
         (void) map_del(&l->absent, n->name);
+}
+
+/* An older node would ignore the filter and send all its lines, so it is not asked. Reports it once. */
+static void note_outdated(struct logs *l, const struct node *n, bool has_retained) {
+    char names[ERR_TEXT_MAX];
+    struct err why;
+    if (map_get(&l->outdated, n->name)) return;
+    const bool has_current = name_absent(l, n, names, sizeof names);
+    if (!has_current && !has_retained) return;
+    (void) !map_set(&l->outdated, n->name, l); /* on failure it is reported again */
+    (void) err_say(&why, -ENOTSUP,
+                   "node %s is too old to search logs; upgrade it: its logs of %s are missing",
+                   n->name, has_current ? names : "replaced containers");
+    if (l->req->follow)
+        logs__add_note(l, "%s", why.text);
+    else
+        *next_failure(l) = why;
 }
 
 /* --- nodes' streams -------------------------------------------------------------------------- */
@@ -413,10 +444,14 @@ static void source_end(void *ctx, struct bus_stream *stream) {
 static void note_failure(struct logs *l, const struct source *src, const struct err *err) {
     const struct node *n = state_node(&l->sched->state, src->node);
     if (l->failed.code && map_get(&l->absent, src->node)) return;
-    l->failed = *err;
-    if (err->code != -ECONNRESET && err->code != -ENOTCONN && err->code != -ETIMEDOUT) return;
-    l->failed.code = -EHOSTDOWN;
+    if (err->code != -ECONNRESET && err->code != -ENOTCONN && err->code != -ETIMEDOUT) {
+        *next_failure(l) = *err;
+        return;
+    }
     if (n) note_absent(l, n);
+    if (l->failed.code) return;
+    l->failed = *err;
+    l->failed.code = -EHOSTDOWN;
 }
 
 static void source_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
@@ -518,6 +553,10 @@ static int open_source(struct logs *l, const struct node *n, struct task *only) 
     SCOPED_ARENA(selectors, API_BUDGET_BYTES);
     if (!only && logs__select_retained(l, n, conn != NULL, &selectors, &r) < 0) return -ENOMEM;
     if (!conn) return put_off(l, n);
+    if (*r.grep && !gated_node_supports(GATED_LOG_SEARCH, n->inventory->rules)) {
+        note_outdated(l, n, r.n_retained > 0);
+        return 0;
+    }
     struct known *k = only ? map_get(&l->tasks, only->id) : NULL;
     auto_free char **ids = mem_array(k ? 1 : map_len(&l->sched->state.tasks) + 1, sizeof *ids);
     struct source *src = mem_zalloc(sizeof *src);
@@ -614,7 +653,11 @@ void api__logs(struct sched *s, struct bus_stream *stream, const ProtobufCMessag
     struct err why = {0};
     bool in_app = true;
     const struct app *a = state_app(&s->state, r->app);
-    if (!r->n_services && !a) err_say(&why, -ENOENT, "no such app: %s", tenant_bare(r->app));
+    /* A caller that is confined to an app has had its name filled in, and so stays confined. */
+    const bool all_apps = r->all_apps && !*tenant_bare(r->app) && !r->n_services;
+    if (!r->n_services && !a && !all_apps)
+        err_say(&why, -ENOENT, "no such app: %s", tenant_bare(r->app));
+    if (!why.code) (void) !logging_check_search(r->grep, r->before, r->after, &why);
     for (size_t i = 0; i < r->n_services && !why.code; i++) {
         in_app = in_app && names_is_known_log_source(&s->state, r->app, r->services[i], true);
         if (!in_app && !names_is_known_log_source(&s->state, r->app, r->services[i], false))
@@ -630,6 +673,7 @@ void api__logs(struct sched *s, struct bus_stream *stream, const ProtobufCMessag
     }
     Orlop__LogsRequest kept = *r; /* it goes to the nodes with each stream */
     kept.n_tasks = kept.n_read = kept.n_retained = 0;
+    kept.all_apps = all_apps;
     kept.onlooker = s->for_onlooker;
     if (kept.onlooker || tenant_of(r->app).set) pb_forget_unknown(&kept.base);
     struct logs *l = mem_zalloc(sizeof *l);
@@ -655,6 +699,7 @@ void api__logs(struct sched *s, struct bus_stream *stream, const ProtobufCMessag
     s->n_log_readers++;
     sched_add_waiter(s, &l->waiter);
     bus_stream_accept(stream, &ops, l);
+    if (!r->n_read) logs__find_gaps(l); /* a client that resumes has been told */
     int e = names_init(&l->names, r->services, r->n_services);
     if (!e) e = know_read(l, r);
     if (!e) e = open_sources(l);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The state of a LOGS request, shared by logs.c and logs_history.c. */
+/* The state of a LOGS request, shared by logs.c, logs_gaps.c and logs_history.c. */
 #ifndef ORLOP_SCHEDULER_API_LOGS_INTERNAL_H
 #define ORLOP_SCHEDULER_API_LOGS_INTERNAL_H
 
@@ -37,9 +37,13 @@ struct source {
     struct map retained; /* deleted task's ID -> struct known */
 };
 
-/* Missing parts of the history that the client has not been told about yet. */
+enum { LOG_NOTES_MAX = 16 };
+
+/* Missing lines that the client has not been told about yet. */
 struct log_gaps {
-    int64_t expired_ns, skipped_ns;
+    int64_t expired_ns, rotated_ns, skipped_ns;
+    char *notes[LOG_NOTES_MAX]; /* other reasons */
+    size_t n_notes, n_omitted;
     char node[CHECK_NAME_MAX + 1]; /* the first that could not be searched */
     unsigned n_nodes;
 };
@@ -53,10 +57,11 @@ struct logs {
     struct bus_stream *client; /* NULL: gone */
     struct arena arena;        /* REQ */
     Orlop__LogsRequest *req;
-    struct names names; /* of REQ */
-    bool in_app;        /* they were all of its app at first, and never come to mean another's */
-    struct map tasks;   /* id -> struct known */
-    struct map absent;  /* nodes that are down, and that the client was told of */
+    struct names names;  /* of REQ */
+    bool in_app;         /* they were all of its app at first, and never come to mean another's */
+    struct map tasks;    /* id -> struct known */
+    struct map absent;   /* nodes that are down, and that the client was told of */
+    struct map outdated; /* nodes that cannot search, and that the client was told of */
     struct list sources;
     struct tenant_id payer;
     struct timer timer;
@@ -72,6 +77,14 @@ must_use int logs__select_retained(struct logs *l, const struct node *n, bool co
                                    struct arena *a, Orlop__LogsRequest *r);
 /* Returns the deleted task that LINE belongs to, or NULL to drop the line. */
 struct known *logs__find_or_add_retained(struct source *src, const Orlop__LogLine *line);
+
+/* Whether the request selects A as a whole, or services of it. */
+bool logs__selects_app(const struct logs *l, const struct app *a);
+
+/* Records the gaps that the state shows: removed nodes, deleted job runs, and services without logs. */
+void logs__find_gaps(struct logs *l);
+void logs__add_note(struct logs *l, const char *fmt, ...) printf_like(2, 3);
+void logs__clear_gaps(struct logs *l);
 void logs__record_gaps(struct logs *l, const Orlop__LogBatch *from_node);
 /* Sends the recorded gaps as notes. -EAGAIN: call again when the client's stream is writable. */
 must_use int logs__report_gaps(struct logs *l);

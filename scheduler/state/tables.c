@@ -110,6 +110,7 @@ void state__free_app(struct app *a) {
     mem_free(a->origin);
     mem_free(a->files);
     mem_free(a->log_nodes);
+    mem_free(a->lost_logs.node);
     mem_free(a->name);
     mem_free(a);
 }

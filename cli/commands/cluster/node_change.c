@@ -183,6 +183,10 @@ static int drain_one(void *ctx, struct client *c, char *name, struct arena *a) {
     const bool has_unreported_data = d->only_copies > reported;
     if (!r && (failovers.n || has_unreported_data)) r = node_data_report(c, name, true, &has_data);
     if (!r) printf("%s is empty%s\n", name, has_data ? " of containers, but still has data" : "");
+    if (!r)
+        render_message(
+            "The logs of its former containers stay on %s; 'orlop node rm' makes them unavailable.",
+            name);
     return r;
 }
 
@@ -237,6 +241,7 @@ static int rm_one(void *ctx, struct client *c, char *name, struct arena *a) {
     r = client_write(c, ORLOP__METHOD__NODE_REMOVE, &q);
     if (!r && loses_data)
         render_message("removed node %s; the cluster no longer has that data", name);
+    if (!r) render_message("'orlop logs' no longer shows the logs that were on %s", name);
     if (!r && context_current(rm->cli, context)) context_forget_node(context, name);
     return r;
 }

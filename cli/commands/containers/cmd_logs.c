@@ -8,22 +8,27 @@
 #include "cli/output/logview.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
+#include "proto/model/logging.h"
 
 static const struct usage usage = {
     .dry_run = true,
     .line = "logs [OPTIONS] [SERVICE|CONTAINER...]",
-    .summary = "Show the logs of an app's containers. --since, --until and --revision also search\n"
-               "the logs of replaced containers, which are kept for seven days by default.",
+    .summary =
+        "Show the logs of an app's containers. --grep, --since, --until and --revision also\n"
+        "search the logs of replaced containers, which are kept for seven days by default.",
     .examples = "orlop logs -f --tail 20 web\n"
                 "orlop logs --since 10m shop-api-1\n"
+                "orlop logs --grep Traceback -A 20 --all-apps\n"
                 "orlop logs --revision 12 web",
     .max = -1,
 };
 
+#define NOT_GIVEN UINT32_MAX
+
 struct options {
-    bool follow;
-    const char *since, *until, *tail, *format;
-    uint32_t index, revision;
+    bool follow, ignore_case, all_apps;
+    const char *since, *until, *tail, *format, *grep;
+    uint32_t index, revision, before, after, context;
     struct logview how;
 };
 
@@ -46,6 +51,21 @@ static int fill(const struct options *o, Orlop__LogsRequest *q) {
     if (str_to_u32(o->tail, INT32_MAX, &tail) < 0)
         return args_error(&usage, "--tail: '%s' is neither a number nor 'all'", o->tail);
     q->tail = (int32_t) tail;
+    return 0;
+}
+
+static int fill_search(const struct options *o, Orlop__LogsRequest *q) {
+    struct err why;
+    q->before = o->before == NOT_GIVEN ? o->context : o->before;
+    q->after = o->after == NOT_GIVEN ? o->context : o->after;
+    q->ignore_case = o->ignore_case;
+    if (!o->grep && (q->before || q->after || q->ignore_case))
+        return args_error(&usage, "-i, -A, -B and -C require --grep");
+    if (!o->grep) return 0;
+    if (!*o->grep) return args_error(&usage, "--grep: the search text is empty");
+    if (logging_check_search(o->grep, q->before, q->after, &why) < 0)
+        return args_error(&usage, "%s", why.text);
+    q->grep = (char *) (uintptr_t) o->grep;
     return 0;
 }
 
@@ -74,7 +94,7 @@ static int choose_replica(struct cli *cli, uint32_t index, char *app, const stru
 }
 
 int cmd_logs(struct cli *cli, int argc, char **argv) {
-    struct options o = {0};
+    struct options o = {.before = NOT_GIVEN, .after = NOT_GIVEN};
     auto_args struct args args = {0};
     const struct opt opts[] = {
         {'f', "follow", NULL, OPT_FLAG, &o.follow, "follow new output until Ctrl-C"},
@@ -85,6 +105,15 @@ int cmd_logs(struct cli *cli, int argc, char **argv) {
          "show only containers that this revision created"},
         {'n', "tail", "LINES", OPT_TEXT, &o.tail,
          "number of lines to show per container, or 'all' (default)"},
+        {0, "grep", "TEXT", OPT_TEXT, &o.grep, "show only lines that contain this fixed string"},
+        {'i', "ignore-case", NULL, OPT_FLAG, &o.ignore_case,
+         "with --grep, ignore the case of ASCII letters"},
+        {'A', "after-context", "LINES", OPT_NUMBER, &o.after, "also show lines after each match"},
+        {'B', "before-context", "LINES", OPT_NUMBER, &o.before,
+         "also show lines before each match"},
+        {'C', "around", "LINES", OPT_NUMBER, &o.context,
+         "also show lines before and after each match"},
+        {0, "all-apps", NULL, OPT_FLAG, &o.all_apps, "show the logs of all apps"},
         {'t', "timestamps", NULL, OPT_FLAG, &o.how.stamps, "show timestamps"},
         {0, "no-log-prefix", NULL, OPT_FLAG, &o.how.no_prefix,
          "print raw output without container names"},
@@ -102,11 +131,16 @@ int cmd_logs(struct cli *cli, int argc, char **argv) {
     o.how.json = o.format && str_eq(o.format, "json");
     if (!r && o.format && !o.how.json && !str_eq(o.format, "text"))
         r = args_error(&usage, "--format: '%s' is neither text nor json", o.format);
-    if (!r) r = project_app(cli, args.n > 0, &app);
+    if (!r) r = fill_search(&o, &q);
+    if (!r && o.all_apps && (args.n || o.index || o.revision))
+        r = args_error(
+            &usage, "--all-apps cannot be used with services, containers, --index or --revision");
+    if (!r && !o.all_apps) r = project_app(cli, args.n > 0, &app);
     if (!r && o.index) r = choose_replica(cli, o.index, app, &args, &replica);
     o.how.short_names = mode_of(cli)->attaches;
     q.revision = o.revision;
-    q.history = o.since || o.until || o.revision;
+    q.all_apps = o.all_apps;
+    q.history = o.grep || o.since || o.until || o.revision;
     o.how.rejections = !mode_of(cli)->attaches;
     o.how.revisions = q.history && !mode_of(cli)->attaches;
     if (!r) {

@@ -12,6 +12,7 @@
 #include "scheduler/state/data/locality.h"
 #include "scheduler/state/identities.h"
 #include "scheduler/state/members.h"
+#include "scheduler/state/release/app_history.h"
 #include "scheduler/state/state_feature.h"
 
 /* The number of labels that N would have after R, or -ENOMEM. */
@@ -129,10 +130,12 @@ int apply__node_remove(struct state *s, const Orlop__NodeRemoveRequest *r, struc
         p.name = n->name;
         e = apply__principal_remove(s, &p, why);
     }
+    if (!e) e = app_history_record_lost_logs(s, n);
     if (!e) e = detach_all_tasks(s, n);
     if (!e) e = STATE_FEATURES_CALL(disk_lost, s, n);
     if (!e) e = state__add_tombstone(s, TOMB_NODE, 0, n->name, NULL);
     if (e < 0) return e;
+    app_history_forget_log_node(s, n);
     locality_forget_node(s, n->name);
     state__emit_node(s, CHANGE_NODE_REMOVED, n, NULL);
     state__delete_node(s, n);

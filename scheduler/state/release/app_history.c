@@ -10,6 +10,7 @@
 #include "proto/base/str.h"
 #include "proto/model/revision.h"
 #include "proto/model/state_version.h"
+#include "scheduler/state/job_state.h"
 #include "scheduler/state/swap_locks.h"
 #include "update.h"
 
@@ -396,6 +397,59 @@ int app_history_record_log_node(const struct task *t) {
     return 0;
 }
 
+static int record_lost_logs(struct app *a, const struct node *n) {
+    struct lost_logs *lost = &a->lost_logs;
+    const int64_t now_ms = a->state->now_ms;
+    if (lost->node && lost->removed_ms == now_ms && str_eq(lost->node, n->name)) return 0;
+    char *name = mem_strdup(n->name);
+    if (!name) return -ENOMEM;
+    mem_free(lost->node);
+    *lost = (struct lost_logs){name, now_ms, lost->removed_ms};
+    return 0;
+}
+
+int app_history_record_lost_logs(struct state *s, const struct node *n) {
+    void *app;
+    int r = 0;
+    if (s->rules < RULES_LOG_SEARCH) return 0;
+    for (size_t i = 0; !r && map_next(&s->apps, &i, NULL, &app);)
+        if (app_history_has_logs_on(app, n)) r = record_lost_logs(app, n);
+    list_each (it, &n->tasks) {
+        const struct service *svc = list_entry(it, struct task, node_link)->service;
+        if (!r && (!svc->oneoff || jobs_run_of(svc))) r = record_lost_logs(svc->app, n);
+    }
+    return r;
+}
+
+void app_history_forget_log_node(struct state *s, const struct node *n) {
+    void *value;
+    if (s->rules < RULES_LOG_SEARCH) return;
+    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
+        struct app *a = value;
+        size_t kept = 0;
+        for (size_t k = 0; k < a->n_log_nodes; k++)
+            if (a->log_nodes[k] != n->number) a->log_nodes[kept++] = a->log_nodes[k];
+        a->n_log_nodes = kept;
+    }
+}
+
+static int encode_lost_logs(const struct app *a, struct arena *arena, Orlop__SnapshotApp *out) {
+    if (!a->lost_logs.node) return 0;
+    out->lost_logs = arena_alloc(arena, sizeof *out->lost_logs);
+    if (!out->lost_logs) return -ENOMEM;
+    orlop__snapshot_lost_logs__init(out->lost_logs);
+    out->lost_logs->node = a->lost_logs.node;
+    out->lost_logs->unix_ms = a->lost_logs.removed_ms;
+    out->lost_logs->previous_unix_ms = a->lost_logs.previous_ms;
+    return 0;
+}
+
+static int decode_lost_logs(struct app *a, const Orlop__SnapshotLostLogs *m) {
+    if (!m) return 0;
+    a->lost_logs = (struct lost_logs){mem_strdup(m->node), m->unix_ms, m->previous_unix_ms};
+    return a->lost_logs.node ? 0 : -ENOMEM;
+}
+
 struct spec *app_history_at(const struct app *a, size_t index) {
     return index > a->n_history ? NULL : revision_at(a, index);
 }
@@ -406,7 +460,7 @@ int app_history_encode(const struct app *a, struct arena *arena, Orlop__Snapshot
     out->log_nodes = a->log_nodes;
     out->n_log_nodes = a->n_log_nodes;
     out->authors = arena_alloc(arena, (a->n_history + 1) * sizeof(void *));
-    if (!out->authors) return -ENOMEM;
+    if (!out->authors || encode_lost_logs(a, arena, out) < 0) return -ENOMEM;
     for (size_t i = 0; (p = app_history_at(a, i)); i++) {
         size_t n_failed = 0;
         char **failed = arena_alloc(arena, (p->app->n_services + 1) * sizeof *failed);
@@ -464,6 +518,7 @@ int app_history_decode(struct app *a, const Orlop__SnapshotApp *m) {
                 return -ENOMEM;
         }
     a->instance = m->instance;
+    if (decode_lost_logs(a, m->lost_logs) < 0) return -ENOMEM;
     if (!m->n_log_nodes) return 0;
     a->log_nodes = mem_dup(m->log_nodes, m->n_log_nodes * sizeof *m->log_nodes);
     if (!a->log_nodes) return -ENOMEM;

@@ -30,6 +30,10 @@ must_use int app_history_set_origin(struct spec *p, bool restricted, const Orlop
 enum spec_cause app_history_cause(const struct app *a, const Orlop__AppApplyRequest *r);
 must_use int app_history_record_log_node(const struct task *t);
 bool app_history_has_logs_on(const struct app *a, const struct node *n);
+/* Records in each app with logs on N that they are lost. Call it when N is removed, before its tasks are. -ENOMEM. */
+must_use int app_history_record_lost_logs(struct state *s, const struct node *n);
+/* Call it after N's tasks have been detached: another node may get its number. */
+void app_history_forget_log_node(struct state *s, const struct node *n);
 
 /* Lists, in ARENA, the services of A's revision P whose update or one-shot run failed. CHANGED: only those that the
  * newest revision defines differently, so that a rollback to P would fail again. NULL: out of memory. */

@@ -112,7 +112,7 @@ services:
 EOF
 expect_code 0 ask tenant create acme --isolation any
 expect_code 0 ask --tenant acme -p shop -f loud.yaml up
-wait_until 60 noted "have expired" --tenant acme --since 1d --tail 1 || fail "rotation is not reported"
+wait_until 60 noted "deleted by rotation" --tenant acme --since 1d --tail 1 || fail "rotation is not reported"
 expect_empty "a tenant" eval 'ask --tenant acme logs --since 1d 2>&1 | grep release'
 
 orlop context create admin --host "$(address 1)" --token "$(ask token create --role admin 2>/dev/null)" >/dev/null 2>&1

@@ -4,6 +4,7 @@ orlop_unit_test(test_agent_logwatch SOURCES test_logwatch.c LIBS orlop_agent_str
 orlop_unit_test(test_agent_logs SOURCES test_logs.c streams.c LIBS orlop_agent_streams orlop_keeper_core)
 orlop_unit_test(test_agent_exec SOURCES test_exec.c streams.c LIBS orlop_agent_streams orlop_keeper_core util)
 orlop_unit_test(test_log_retention SOURCES test_log_retention.c LIBS orlop_agent_streams)
+orlop_unit_test(test_log_search SOURCES test_log_search.c LIBS orlop_agent_streams orlop_keeper_core)
 orlop_unit_test(test_dns_handover SOURCES test_dns_handover.c LIBS orlop_agent_dns)
 orlop_unit_test(test_log_message SOURCES test_log_message.c LIBS orlop_agent_forward)
 orlop_unit_test(test_log_forward SOURCES test_log_forward.c LIBS orlop_agent_forward orlop_keeper_core)
