@@ -11,6 +11,9 @@ foreach(name now idle lines)
   target_link_options(bench_${name} PRIVATE -static)
 endforeach()
 
+add_executable(bench_log_files EXCLUDE_FROM_ALL log_files.c)
+target_link_libraries(bench_log_files PRIVATE orlop_logfile)
+
 # Static, as the keeper is: what a program links it pays for at every clone.
 add_executable(bench_bare EXCLUDE_FROM_ALL bare.c)
 target_link_libraries(bench_bare PRIVATE bench_floor)
