@@ -52,6 +52,15 @@ static void copy_header(CURL *c, const char *name, char *ret, size_t size) {
     (void) snprintf(ret, size, "%s", v ? v : "");
 }
 
+/* TEXT may be NULL, or have a fraction. The result is at least 1, or 0 if TEXT is invalid. */
+static int64_t parse_seconds(const char *text) {
+    char *end = NULL;
+    const double s = text ? strtod(text, &end) : -1;
+    if (end == text || !(s >= 0 && s < INT32_MAX)) return 0;
+    const int64_t whole = (int64_t) s;
+    return whole + (!whole || s > (double) whole);
+}
+
 static void read_response_headers(struct http *h) {
     struct fetch_response *a = h->answer;
     curl_off_t wait = 0;
@@ -61,6 +70,7 @@ static void read_response_headers(struct http *h) {
     (void) curl_easy_getinfo(h->curl, CURLINFO_RESPONSE_CODE, &a->status);
     if (curl_easy_getinfo(h->curl, CURLINFO_RETRY_AFTER, &wait) == CURLE_OK)
         a->retry_after_s = wait;
+    a->reset_after_s = parse_seconds(header(h->curl, "X-RateLimit-Reset-After", 0));
     copy_header(h->curl, "Content-Type", a->type, sizeof a->type);
     copy_header(h->curl, "Docker-Content-Digest", a->digest, sizeof a->digest);
     copy_header(h->curl, "ETag", a->etag, sizeof a->etag);

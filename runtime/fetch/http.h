@@ -31,6 +31,7 @@ struct fetch_response {
     char text[HTTP_TEXT_MAX]; /* start of the body, unless `take` consumed it */
     uint64_t from;            /* where a part begins: Content-Range */
     int64_t retry_after_s;    /* 0: not given */
+    int64_t reset_after_s;    /* X-RateLimit-Reset-After, rounded up; 0: not given */
     char location[HTTP_URL_MAX];
 };
 

@@ -27,7 +27,10 @@ static void post_once(struct http *h, const struct webhook_post *p, struct webho
         (void) err_say(&ret->err, r, "TLS handshake with %s failed", answer.host);
     if (r < 0) return;
     ret->status = (int32_t) answer.status;
-    ret->retry_after_s = answer.retry_after_s;
+    /* Discord's Retry-After is in milliseconds unless the URL names API version 8 or later. Its other header is always
+     * in seconds. */
+    const bool has_reset_time = answer.status == 429 && answer.reset_after_s;
+    ret->retry_after_s = has_reset_time ? answer.reset_after_s : answer.retry_after_s;
 }
 
 /* CA is the descriptor of a PEM file, or -1. */
