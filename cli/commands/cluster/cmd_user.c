@@ -4,6 +4,7 @@
 #include "cli/client/open.h"
 #include "cli/client/state_version.h"
 #include "cli/commands/subcommand.h"
+#include "cli/core/duration.h"
 #include "cli/output/render.h"
 #include "team.pb-c.h"
 
@@ -73,9 +74,26 @@ static void print_revocation(const char *user, const Orlop__UserRevocation *m) {
     printf("\nOrlop cannot revoke these; check whether %s has any:\n"
            "  SSH keys and accounts on the nodes, which SSH contexts use\n"
            "  push access to the repositories in 'orlop source ls'\n"
+           "  an age key among the recipients of SOPS files: remove it, and change those secrets\n"
            "  known secrets: the apps' passwords, registry logins, the backup passphrase\n"
            "  after root access to a scheduler, the cluster's CA: 'orlop ca rotate' replaces it\n",
            user);
+}
+
+/* A silence outlives its author's access, and may hide problems for weeks. */
+static int print_silences_of_user(struct client *c, struct arena *a, const char *user) {
+    Orlop__Empty q = ORLOP__EMPTY__INIT;
+    Orlop__SilenceList *list;
+    char stamp[DURATION_STAMP_MAX];
+    int r = client_call(c, ORLOP__TEAM_METHOD__SILENCE_LIST, &q, a, &list);
+    for (size_t i = 0, n = 0; !r && i < list->n_silences; i++) {
+        Orlop__Silence *m = list->silences[i];
+        if (!str_eq(m->user, user)) continue;
+        if (!n++) printf("\nSilences that %s added are still in force:\n", user);
+        printf("  until %.19sZ: orlop silence rm %s\n",
+               duration_stamp(m->until_unix_ms * 1000000, stamp), render_printable(m->id));
+    }
+    return r;
 }
 
 static int user_revoke(struct cli *cli, int argc, char **argv) {
@@ -98,6 +116,9 @@ static int user_revoke(struct cli *cli, int argc, char **argv) {
     if (r) return r;
     if (json) return render_json(render_json_of(&response->base));
     print_revocation(q.name, response);
+    if (print_silences_of_user(c, &a, q.name)) /* the user may have revoked their own access */
+        printf("\nThe revocation succeeded. Look for silences of %s in 'orlop silence ls'.\n",
+               q.name);
     return 0;
 }
 
