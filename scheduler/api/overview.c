@@ -13,6 +13,7 @@
 #include "scheduler/core/cpu_budget.h"
 #include "scheduler/core/fairness.h"
 #include "scheduler/core/task_report.h"
+#include "scheduler/problems/causes.h"
 #include "scheduler/problems/problems.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/rules.h"
@@ -169,7 +170,9 @@ static int put_problems(struct overview *o) {
         Orlop__Problem named = *m;
         if (*o->whose && !str_eq(o->whose, tenant_full(m->tenant, "", owner))) continue;
         if (!*o->whose) named.app = (char *) (uintptr_t) tenant_full(m->tenant, m->app, app);
-        row.problems = (Orlop__Problem **) (uintptr_t) &m;
+        Orlop__Problem shown = *m, *list = &shown;
+        if (*o->whose && problem_cause_is_private(m)) shown.cause = (char *) (uintptr_t) "";
+        row.problems = &list;
         row.n_problems = 1;
         r = feed_put(&o->board, FEED_PROBLEM, problem_key(&named, key), 0, &row);
     }

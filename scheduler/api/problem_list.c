@@ -13,6 +13,7 @@
 #include "scheduler/core/cpu_budget.h"
 #include "scheduler/core/feature.h"
 #include "scheduler/core/task_report.h"
+#include "scheduler/problems/causes.h"
 #include "scheduler/state/rules.h"
 
 enum {
@@ -185,6 +186,15 @@ static int fill_problems(struct sched *s, const char *tenant, Orlop__ClusterStat
     return 0;
 }
 
+static int hide_private_causes(struct arena *a, Orlop__ClusterStatus *out) {
+    for (size_t i = 0; i < out->n_problems; i++) {
+        if (!problem_cause_is_private(out->problems[i])) continue;
+        if (!(out->problems[i] = arena_copy(a, &out->problems[i]->base))) return -ENOMEM;
+        out->problems[i]->cause = (char *) (uintptr_t) "";
+    }
+    return 0;
+}
+
 static void fill_counts(struct sched *s, const char *tenant, Orlop__ClusterStatus *out) {
     struct scheduler_facts schedulers;
     void *value;
@@ -212,6 +222,7 @@ void api__cluster_status(struct sched *s, struct bus_stream *stream, const Proto
     fill_counts(s, q->tenant, &m);
     SCOPED_ARENA(a, DESCRIBE_BUDGET_BYTES);
     int r = fill_problems(s, q->tenant, &m);
+    if (!r && *q->tenant) r = hide_private_causes(&a, &m);
     feature_each (f, cluster_status)
         r = r || m.state_unknown ? r : f->cluster_status(s, q->tenant, &a, &m);
     if (r < 0)

@@ -12,6 +12,7 @@
 #include "proto/model/tenant.h"
 #include "proto/platform/os_names.h"
 #include "scheduler/plan/gate.h"
+#include "scheduler/problems/causes.h"
 #include "scheduler/state/job_state.h"
 #include "scheduler/state/members.h"
 #include "scheduler/state/release/app_history.h"
@@ -26,7 +27,8 @@ struct event {
     uint64_t idx;
     bool exited, by_itself, inner;
     bool local, repeats;
-    char *problem; /* code, severity and remedy, each with a NUL; NULL: not about a problem */
+    char
+        *problem; /* code, severity, remedy and cause, each with a NUL; NULL: not about a problem */
     char *labels, *networks; /* its own, in one piece; NULL: none */
     size_t labels_len;
     int32_t exit_code, signal;
@@ -310,8 +312,9 @@ void events_emit(struct events *e, const char *kind, int64_t time_ms, const char
 
 /* Without memory, the event has only its text. */
 static void keep_problem(struct event *ev, const char *code, const char *severity,
-                         const char *remedy) {
-    ev->problem = *code ? mem_printf("%s%c%s%c%s", code, 0, severity, 0, remedy) : NULL;
+                         const char *remedy, const char *cause) {
+    ev->problem =
+        *code ? mem_printf("%s%c%s%c%s%c%s", code, 0, severity, 0, remedy, 0, cause) : NULL;
 }
 
 void events_problem(struct events *e, const Orlop__Problem *m, bool open, int64_t time_ms) {
@@ -323,7 +326,8 @@ void events_problem(struct events *e, const Orlop__Problem *m, bool open, int64_
     KEEP(ev->service, m->service);
     KEEP(ev->name, m->node);
     snprintf(ev->text, sizeof ev->text, "%s: %s", m->code, m->text);
-    keep_problem(ev, m->code, m->severity, m->remedy);
+    /* A tenant and the administrators read the same event. */
+    keep_problem(ev, m->code, m->severity, m->remedy, problem_cause_is_private(m) ? "" : m->cause);
 }
 
 static struct event *note(struct events *e, const struct change *c, const char *again) {
@@ -468,6 +472,7 @@ bool events_get(const struct events *e, uint64_t *number, Orlop__Event *out) {
         out->code = ev->problem;
         out->severity = out->code + strlen(out->code) + 1;
         out->remedy = out->severity + strlen(out->severity) + 1;
+        out->cause = out->remedy + strlen(out->remedy) + 1;
     }
     return true;
 }
@@ -522,5 +527,5 @@ void events_import(struct events *e, const Orlop__JournalEvent *m) {
     KEEP(ev->text, from->text);
     KEEP(ev->image, from->image);
     import_labels(ev, from);
-    keep_problem(ev, from->code, from->severity, from->remedy);
+    keep_problem(ev, from->code, from->severity, from->remedy, from->cause);
 }

@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "causes.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "scheduler/core/command_hint.h"
@@ -32,6 +33,7 @@ void problem_report(const struct problem_sink *to, struct finding f, const char 
     const struct problem_def *def = &problem_defs[f.kind];
     Orlop__Problem m = ORLOP__PROBLEM__INIT;
     char draft[PROBLEM_TEXT_MAX], text[PROBLEM_TEXT_MAX], remedy[PROBLEM_REMEDY_MAX];
+    char cause[PROBLEM_KEY_MAX];
     va_list ap;
     va_start(ap, fmt);
     vsnprintf(draft, sizeof draft, fmt, ap);
@@ -42,6 +44,7 @@ void problem_report(const struct problem_sink *to, struct finding f, const char 
     if (f.node) m.node = (char *) (uintptr_t) f.node;
     if (f.app) m.app = (char *) (uintptr_t) f.app;
     if (f.limit) m.limit = (char *) (uintptr_t) f.limit;
+    if (f.down_node) m.cause = (char *) (uintptr_t) problem_node_down_key(f.down_node->name, cause);
     if (f.service) {
         m.tenant = f.service->app->spec->app->tenant;
         m.app = (char *) (uintptr_t) tenant_bare(f.service->app->name);

@@ -12,6 +12,7 @@
 enum {
     PROBLEM_STARTUP_MS =
         60000, /* something that may only be starting is no problem for this long */
+    PROBLEM_FIRST_START_MS = 1800000,
     PROBLEM_SKEW_MS = 30000,
     PROBLEM_OOM_MS = 600000, /* an OOM kill is reported for this long after the restart */
     PROBLEM_NODE_CERTIFICATE_DAYS = 30,
@@ -31,8 +32,9 @@ struct finding {
     const struct service *service;
     const char *app;   /* instead of a service: an app that need not exist; for cluster_problems */
     const char *limit; /* for PROBLEM_LIMIT_NEAR: its name */
-    const char *severity; /* NULL: that of its kind */
-    int64_t since_ms;     /* 0: the time at which it is first found */
+    const struct node *down_node; /* the likely cause, if the state does not show it: causes.h */
+    const char *severity;         /* NULL: that of its kind */
+    int64_t since_ms;             /* 0: the time at which it is first found */
     int64_t delay_ms;
     const char *remedy; /* taken literally; NULL: the template */
     const char
@@ -90,6 +92,8 @@ must_use int problems_derive_app(const struct problem_sink *to, const struct app
 
 /* For features. Only monitored services have problems. */
 bool problems_is_monitored(const struct service *svc);
+/* Whether SVC is new, and has yet to serve for the first time. Its absence is then no outage. */
+bool problems_is_first_start(const struct service *svc, int64_t now_ms);
 /* Reports a problem of SVC and returns true if no node can run T, which may be NULL. */
 bool problems_check_placement(const struct problem_sink *to, const struct app_facts *facts,
                               const struct service *svc, const struct task *t);

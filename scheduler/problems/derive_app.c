@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "causes.h"
 #include "derive.h"
 #include "network_faults.h"
 #include "proto/base/str.h"
@@ -142,6 +143,23 @@ static void check_containers(const struct subject *x, const struct replicas *r) 
                        state_task_name(r->impaired, name), r->impaired->status.reason);
 }
 
+bool problems_is_first_start(const struct service *svc, int64_t now_ms) {
+    /* `has_worked` is set only when a ready replica changes its status. */
+    list_each (it, &svc->tasks)
+        if (list_entry(it, struct task, service_link)->ready_ms) return false;
+
+    const struct spec *before = app_history_at(svc->app, 1);
+    const bool is_new = !before || !spec_find(before, svc->name);
+    return is_new && !svc->has_worked &&
+           now_ms - app_history_at(svc->app, 0)->created_ms < PROBLEM_FIRST_START_MS;
+}
+
+static bool describe_automatic_recovery(const struct subject *x, char ret[static ERR_TEXT_MAX]) {
+    feature_each (f, automatic_recovery)
+        if (x->facts->sched && f->automatic_recovery(x->facts->sched, x->svc, ret)) return true;
+    return false;
+}
+
 static void check_availability(const struct subject *x, const Orlop__ServiceStatus *st,
                                const struct replicas *r) {
     char advice[ERR_TEXT_MAX], remedy[ERR_TEXT_MAX + 40];
@@ -164,7 +182,14 @@ static void check_availability(const struct subject *x, const Orlop__ServiceStat
                  holder->node->name, holder->id);
         f.remedy = remedy;
     }
+    if (describe_automatic_recovery(x, advice)) f.remedy = advice;
+
     if (!certain) f.delay_ms = PROBLEM_STARTUP_MS;
+    if (!certain && !f.remedy && problems_is_first_start(x->svc, x->to->now_ms)) {
+        f.severity = PROBLEM_WARNING;
+        f.template = "it is starting for the first time; `orlop -p APP why SERVICE` shows what it "
+                     "is waiting for";
+    }
     problem_report(x->to, f, "%u of %lld replicas are ready%s%s", ready, (long long) wanted,
                    *st->detail ? ": " : "", st->detail);
 }
@@ -236,6 +261,9 @@ static void check_rollout(const struct subject *x, const Orlop__ServiceStatus *s
     } else if (!update_is_under_way(svc) || !(stuck || st->blocked)) {
         return;
     }
+    if (problem_find_down_node(svc, x->to->now_ms))
+        f.template =
+            "start or reconnect the node that is down; the rollout then continues by itself";
     problem_report(x->to, f, "revision %llu cannot be rolled out: %s",
                    (unsigned long long) svc->app->spec->revision, why.code ? why.text : st->detail);
 }

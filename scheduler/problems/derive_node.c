@@ -117,6 +117,7 @@ static void check_network_paths(const struct problem_sink *to, const struct node
     const struct path_end b = path_end_of_inventory(peer->name, peer->inventory);
     struct finding f = {.kind = kind,
                         .node = n->name,
+                        .down_node = peer->up ? NULL : peer,
                         .delay_ms = PATH_CONFIRM_MS,
                         .remedy = node_path_remedy(&a, &b, first)};
     problem_report(to, f, "%s%s", node_path_describe_fault(&a, &b, first, text),

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "proto/base/str.h"
 #include "proto/codec/sanitize.h"
 
 enum { JOURNAL_BUDGET = 512 << 20 };
@@ -18,7 +19,13 @@ static int add_event(struct arena *a, const struct events *e, uint64_t number, O
     return 0;
 }
 
-/* Lists up to MAX problems that are open in T, and that OTHER lacks or has with another start time. */
+/* Texts contain counters, so comparing them would write to the log all the time. */
+static bool is_same_problem(const Orlop__Problem *a, const Orlop__Problem *b) {
+    return a->since_unix_ms == b->since_unix_ms && str_eq(a->severity, b->severity) &&
+           str_eq(a->cause, b->cause);
+}
+
+/* Lists up to MAX problems that are open in T, and that OTHER lacks or has in another form. */
 static size_t list_problems_missing_from(const struct problem_table *t,
                                          const struct problem_table *other, Orlop__Problem **to,
                                          size_t max) {
@@ -26,14 +33,14 @@ static size_t list_problems_missing_from(const struct problem_table *t,
     size_t n = 0;
     for (struct problem *p; n < max && (p = problem_table_next(t, &at));) {
         const struct problem *q = problem_table_find(other, &p->m);
-        if (p->open && !(q && q->open && q->m.since_unix_ms == p->m.since_unix_ms)) to[n++] = &p->m;
+        if (p->open && !(q && q->open && is_same_problem(&q->m, &p->m))) to[n++] = &p->m;
     }
     return n;
 }
 
 static int pack_journal(const Orlop__Journal *m, ProtobufCBinaryData *ret) {
     *ret = (ProtobufCBinaryData){0};
-    if (!m->n_events && !m->n_opened && !m->n_resolved && !m->n_audit) return 0;
+    if (!m->n_events && !m->n_opened && !m->n_resolved && !m->n_audit && !m->n_records) return 0;
     ret->data = pb_pack(&m->base, &ret->len);
     if (!ret->data) return -ENOMEM;
     (void) sanitize_strings(m->base.descriptor, ret->data,
@@ -45,6 +52,7 @@ int journal_pack_entry(struct journal *j, const struct problem_table *live,
                        ProtobufCBinaryData *ret) {
     Orlop__JournalEvent *events[JOURNAL_ENTRY_MAX];
     Orlop__Problem *opened[JOURNAL_ENTRY_MAX], *resolved[JOURNAL_ENTRY_MAX];
+    Orlop__JournalRecord *records[JOURNAL_ENTRY_MAX];
     Orlop__Journal m = ORLOP__JOURNAL__INIT;
     struct arena a;
     uint64_t at = j->next_event;
@@ -61,6 +69,8 @@ int journal_pack_entry(struct journal *j, const struct problem_table *live,
     m.n_opened = list_problems_missing_from(live, &j->logged, opened, JOURNAL_ENTRY_MAX);
     m.resolved = resolved;
     m.n_resolved = list_problems_missing_from(&j->logged, live, resolved, JOURNAL_ENTRY_MAX);
+    m.records = records;
+    m.n_records = journal_records_list(&j->records.staged, records, JOURNAL_ENTRY_MAX);
     if (!r) r = pack_journal(&m, ret);
     arena_fini(&a);
     return r;
@@ -83,7 +93,9 @@ static int fill_snapshot(const struct journal *j, struct arena *a, Orlop__Journa
     m->audit = audit_log_list(&j->audit, a);
     m->n_audit = j->audit.n;
     m->audit_dropped_unix_ms = j->audit.dropped_ms;
-    if (!m->opened || !m->events || !m->audit) return -ENOMEM;
+    m->records = arena_alloc(a, (map_len(&j->records.logged) + 1) * sizeof *m->records);
+    if (!m->opened || !m->events || !m->audit || !m->records) return -ENOMEM;
+    m->n_records = journal_records_list(&j->records.logged, m->records, SIZE_MAX);
     m->n_opened = list_problems_missing_from(&j->logged, &(struct problem_table){0}, m->opened, n);
     for (uint64_t at = 0; events_seek(j->events, &at, &local); at++) {
         if (local && at >= j->next_event) continue; /* a later entry will carry it */
@@ -122,6 +134,8 @@ static int apply_journal(struct journal *j, const Orlop__Journal *m, int64_t now
         events_import(j->events, m->events[i]);
     }
     if (apply_audit_records(&j->audit, m) < 0) return -ENOMEM;
+    for (size_t i = 0; i < m->n_records; i++)
+        if (journal_records_apply(&j->records, m->records[i]) < 0) return -ENOMEM;
     for (size_t i = 0; i < m->n_resolved; i++) problem_table_remove(&j->logged, m->resolved[i]);
     for (size_t i = 0; i < m->n_opened; i++)
         if (!problem_table_put(&j->logged, m->opened[i])) return -ENOMEM;
@@ -140,6 +154,7 @@ int journal_apply(struct journal *j, ProtobufCBinaryData data, int64_t now_ms) {
 int journal_restore(struct journal *j, ProtobufCBinaryData data) {
     problem_table_clear(&j->logged);
     audit_log_clear(&j->audit);
+    journal_records_fini(&j->records);
     if (!data.len) return 0;
     events_clear(j->events);
     return journal_apply(j, data, INT64_MAX);

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Replicates open problems, audit records, and events that no log entry has caused. Packs and applies Journal messages. No I/O.
- * Loop thread only. An entry has at most JOURNAL_ENTRY_MAX events, opened problems and resolved problems each. A
+/* Replicates open problems, audit records, the records of features, and events that no log entry has caused. Packs and applies Journal messages. No I/O.
+ * Loop thread only. An entry has at most JOURNAL_ENTRY_MAX events, records, opened problems and resolved problems each. A
  * snapshot has the newest JOURNAL_SNAPSHOT_BYTES of events. */
 #ifndef ORLOP_SCHEDULER_PROBLEMS_JOURNAL_H
 #define ORLOP_SCHEDULER_PROBLEMS_JOURNAL_H
 
 #include "audit_log.h"
+#include "journal_records.h"
 #include "scheduler/core/events.h"
 #include "table.h"
 
@@ -15,6 +16,7 @@ struct journal {
     struct events *events;
     struct problem_table logged; /* the open problems according to the log */
     struct audit_log audit;
+    struct journal_records records;
     uint64_t origin;     /* as in Journal; not 0 */
     uint64_t next_event; /* no event below this number needs to be replicated */
 };

@@ -66,9 +66,9 @@ const struct problem_def problem_defs[PROBLEM__KINDS] = {
     [PROBLEM_PROXY_DEGRADED] = {"route.proxy_degraded", PROBLEM_WARNING, fix_proxy},
     [PROBLEM_ROUTE_UNAVAILABLE] = {"route.unavailable", PROBLEM_CRITICAL,
                                    "check the proxies and certificates with `orlop route ls`"},
-    [PROBLEM_ROUTE_ERRORS] = {"route.errors", PROBLEM_CRITICAL,
-                              "find the cause in `orlop -p APP logs SERVICE`, or revert with "
-                              "`orlop app rollback APP --code-only`"},
+    [PROBLEM_ROUTE_ERRORS] =
+        {"route.errors", PROBLEM_CRITICAL,
+         "find the cause in `orlop -p APP logs SERVICE` and `orlop -p APP why`"},
     [PROBLEM_ROUTE_LABELS] = {"route.labels_unsupported", PROBLEM_WARNING,
                               "correct the labels, or set `x-orlop.route` to a route or to `none`; "
                               "then run `orlop up`"},

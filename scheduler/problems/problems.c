@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <sys/random.h>
 
+#include "causes.h"
 #include "limits.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
@@ -14,6 +15,7 @@
 #include "scheduler/core/feature.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/session/path_faults.h"
+#include "scheduler/state/previews.h"
 
 enum {
     TAKEOVER_MS = 15000, /* a new leader resolves nothing before the nodes have reported to it */
@@ -41,7 +43,9 @@ void problems_free(struct problems *p) {
     if (!p) return;
     problem_table_clear(&p->live);
     problem_table_clear(&p->leaderless);
+    problem_table_clear(&p->previews);
     problem_table_clear(&p->journal.logged);
+    journal_records_fini(&p->journal.records);
     audit_log_clear(&p->journal.audit);
     map_fini(&p->scan.changed);
     mem_free(p);
@@ -65,6 +69,8 @@ static struct problem_table *get_leader_problem_table(struct sched *s) {
     if (p->started_idx == s->started_idx) return &p->live;
     p->started_idx = s->started_idx;
     problem_table_clear(&p->live);
+    problem_table_clear(&p->previews);
+    journal_records_drop_staged(&p->journal.records);
     for (const struct problem *old; (old = problem_table_next(&p->journal.logged, &at));) {
         struct problem *copy = problem_table_put(&p->live, &old->m);
         if (!copy) sched_die("out of memory for the problem list");
@@ -72,6 +78,16 @@ static struct problem_table *get_leader_problem_table(struct sched *s) {
     }
     resolve_deleted_apps(s, &p->live);
     return &p->live;
+}
+
+const struct problem_table *problems_table(struct sched *s) {
+    return get_leader_problem_table(s);
+}
+
+/* A broken preview is no problem of the cluster: its table has no events, and `status` does not read it. */
+static struct problem_table *table_of_app(struct sched *s, const char *app) {
+    struct problem_table *live = get_leader_problem_table(s);
+    return state_preview(&s->state, app) ? &s->problems->previews : live;
 }
 
 static void clamp_start_times(const struct problem_table *t, int64_t now_ms) {
@@ -91,14 +107,27 @@ void problems_observe(struct sched *s, const struct change *c) {
     if (!s->ready) return;
     /* Without memory, the next full scan covers the app. */
     if (c->app) (void) !map_set(&s->problems->scan.changed, c->app->name, s);
-    if (c->kind == CHANGE_APP_DELETED)
+    if (c->kind == CHANGE_APP_DELETED) {
         resolve_app_problems(get_leader_problem_table(s), c->app->name);
+        resolve_app_problems(&s->problems->previews, c->app->name);
+    }
     if (c->kind == CHANGE_RESTORED) resolve_deleted_apps(s, get_leader_problem_table(s));
 }
 
-static void add_finding(void *table, const Orlop__Problem *m, int64_t delay_ms) {
-    if (problem_table_add(table, m, delay_ms, clock_mono_ms()) < 0)
+static void add_to_table(struct problem_table *t, const Orlop__Problem *m, int64_t delay_ms) {
+    if (problem_table_add(t, m, delay_ms, clock_mono_ms()) < 0)
         sched_die("out of memory for the problem list");
+}
+
+static void add_finding(void *ctx, const Orlop__Problem *found, int64_t delay_ms) {
+    struct sched *s = ctx;
+    char app[TENANT_FULL_MAX], cause[PROBLEM_KEY_MAX];
+    struct problem_table *t = s->ready
+                                  ? table_of_app(s, tenant_full(found->tenant, found->app, app))
+                                  : &s->problems->leaderless;
+    Orlop__Problem m = *found;
+    m.cause = (char *) (uintptr_t) problem_find_cause(t, &s->state, found, cause);
+    add_to_table(t, &m, delay_ms);
 }
 
 void problems_scheduler_facts(struct sched *s, struct scheduler_facts *ret) {
@@ -153,7 +182,7 @@ static void add_last_leader_problems(struct problems *p) {
     struct problem_cursor at = {0};
     for (const struct problem *old; (old = problem_table_next(&p->journal.logged, &at));)
         if (!str_eq(old->m.code, problem_defs[PROBLEM_SCHEDULER_DOWN].code))
-            add_finding(&p->leaderless, &old->m, 0);
+            add_to_table(&p->leaderless, &old->m, 0);
 }
 
 void problems_refresh_cluster(struct sched *s, bool has_leader) {
@@ -162,7 +191,7 @@ void problems_refresh_cluster(struct sched *s, bool has_leader) {
     if (has_leader) problem_table_clear(&p->leaderless);
     if (has_leader && !s->ready) return;
     struct problem_table *t = s->ready ? get_leader_problem_table(s) : &p->leaderless;
-    const struct problem_sink to = {add_finding, t, sched_now_ms(s)};
+    const struct problem_sink to = {add_finding, s, sched_now_ms(s)};
     problems_scheduler_facts(s, &facts);
     problems_derive_schedulers(&to, &facts);
     if (s->ready) {
@@ -174,15 +203,16 @@ void problems_refresh_cluster(struct sched *s, bool has_leader) {
     feature_each (f, cluster_problems)
         if (s->ready) f->cluster_problems(s, &to);
     problem_table_end_pass(t, "", clock_mono_ms());
+    problem_table_end_pass(&p->previews, "", clock_mono_ms());
 }
 
 void problems_refresh_app(struct sched *s, const struct app *a, const struct app_facts *facts) {
-    const struct problem_sink to = {add_finding, get_leader_problem_table(s), sched_now_ms(s)};
+    const struct problem_sink to = {add_finding, s, sched_now_ms(s)};
     (void) map_del(&s->problems->scan.changed, a->name);
     if (problems_derive_app(&to, a, facts) < 0)
         log_warn("problems.derive", "app=%s error=\"out of memory\"", a->name);
     else
-        problem_table_end_pass(to.ctx, a->name, clock_mono_ms());
+        problem_table_end_pass(table_of_app(s, a->name), a->name, clock_mono_ms());
 }
 
 static void on_replicated(void *ctx, int status, uint64_t idx) {
@@ -206,7 +236,7 @@ void problems_replicate(struct sched *s) {
 
 const Orlop__Problem *problems_next(struct sched *s, struct problem_cursor *at) {
     const struct problem_table *t =
-        s->ready ? get_leader_problem_table(s) : &s->problems->leaderless;
+        s->ready ? table_of_app(s, at->only ? at->only : "") : &s->problems->leaderless;
     for (const struct problem *p; (p = problem_table_next(t, at));)
         if (p->open && p->present) return &p->m;
     return NULL;

@@ -21,6 +21,7 @@ struct problem_scan {
 struct problems {
     struct problem_table live;       /* while this scheduler leads */
     struct problem_table leaderless; /* while none does */
+    struct problem_table previews;   /* those of previews, which only `why` reads */
     struct journal journal;
     struct problem_scan scan;
     uint64_t started_idx; /* of the leadership that LIVE belongs to */
@@ -41,7 +42,11 @@ void problems_refresh_cluster(struct sched *s, bool has_leader);
 void problems_refresh_app(struct sched *s, const struct app *a, const struct app_facts *facts);
 void problems_replicate(struct sched *s);
 
-/* Iterates over the current problems; NULL after the last. Valid until the next refresh or log entry. */
+/* The leader's table. It also has the problems that are gone, but not resolved yet. */
+const struct problem_table *problems_table(struct sched *s);
+
+/* Iterates over the current problems; NULL after the last. Those of a preview need AT->only.
+ * Valid until the next refresh or log entry. */
 const Orlop__Problem *problems_next(struct sched *s, struct problem_cursor *at);
 
 #endif

@@ -22,8 +22,8 @@ static const char *scope_of(const Orlop__Problem *m, char buf[static TENANT_FULL
 
 static struct problem *problem_new(const Orlop__Problem *from) {
     Orlop__Problem m = *from;
-    char **fields[] = {&m.code, &m.severity, &m.tenant, &m.app,  &m.service,
-                       &m.node, &m.text,     &m.remedy, &m.limit};
+    char **fields[] = {&m.code, &m.severity, &m.tenant, &m.app,   &m.service,
+                       &m.node, &m.text,     &m.remedy, &m.limit, &m.cause};
     size_t size = 0;
     for (size_t i = 0; i < array_len(fields); i++) size += strlen(*fields[i]) + 1;
     struct problem *p = mem_zalloc(sizeof *p + size);
@@ -64,8 +64,13 @@ struct problem *problem_table_next(const struct problem_table *t, struct problem
 
 struct problem *problem_table_find(const struct problem_table *t, const Orlop__Problem *m) {
     char scope[TENANT_FULL_MAX], key[PROBLEM_KEY_MAX];
-    const struct map *items = map_get(&t->scopes, scope_of(m, scope));
-    return items ? map_get(items, problem_key(m, key)) : NULL;
+    return problem_table_get(t, scope_of(m, scope), problem_key(m, key));
+}
+
+struct problem *problem_table_get(const struct problem_table *t, const char *scope,
+                                  const char *key) {
+    const struct map *items = map_get(&t->scopes, scope);
+    return items ? map_get(items, key) : NULL;
 }
 
 struct problem *problem_table_put(struct problem_table *t, const Orlop__Problem *m) {

@@ -38,6 +38,8 @@ void problem_table_clear(struct problem_table *t);
 /* NULL after the last one. */
 struct problem *problem_table_next(const struct problem_table *t, struct problem_cursor *at);
 struct problem *problem_table_find(const struct problem_table *t, const Orlop__Problem *m);
+struct problem *problem_table_get(const struct problem_table *t, const char *scope,
+                                  const char *key);
 const char *problem_key(const Orlop__Problem *m,
                         char buf[static PROBLEM_KEY_MAX]); /* unique within a tenant */
 

@@ -7,6 +7,7 @@
 #include "cli/core/duration.h"
 #include "cli/output/render.h"
 #include "problems.pb-c.h"
+#include "proto/base/map.h"
 #include "proto/base/mem.h"
 
 static const struct usage usage = {
@@ -76,20 +77,55 @@ static void print_pinned(const Orlop__ClusterStatus *st) {
     if (st->pinned_omitted) printf("  and %u more\n", st->pinned_omitted);
 }
 
-static void print_problem(const Orlop__Problem *m) {
+static void print_problem(const Orlop__Problem *m, const char *indent) {
     char age[RENDER_AGE_MAX], stamp[DURATION_STAMP_MAX];
-    printf("\n%s  %s  ", render_printable(m->severity), render_printable(m->code));
+    printf("\n%s%s  %s  ", indent, render_printable(m->severity), render_printable(m->code));
     if (*m->app)
         printf("%s%s%s", render_printable(m->app), *m->service ? "/" : "",
                render_printable(m->service));
     else
         printf("%s", *m->node ? render_printable(m->node) : "cluster");
     if (*m->tenant) printf(" of tenant %s", render_printable(m->tenant));
-    printf("  (%s)\n  %s\n  Remedy: %s\n", render_age(m->since_unix_ms, age),
-           render_printable(m->text), render_printable(m->remedy));
+    printf("  (%s)\n%s  %s\n%s  Remedy: %s\n", render_age(m->since_unix_ms, age), indent,
+           render_printable(m->text), indent, render_printable(m->remedy));
     if (m->silenced_until_unix_ms)
-        printf("  Silenced until %.19sZ\n",
+        printf("%s  Silenced until %.19sZ\n", indent,
                duration_stamp(m->silenced_until_unix_ms * 1000000, stamp));
+}
+
+/* A cause is a problem of the same tenant, or of the cluster. */
+static size_t find_root(const Orlop__ClusterStatus *st, const struct map *by_key, size_t index) {
+    const Orlop__Problem *m = st->problems[index];
+    auto_free char *key = need(mem_printf("%s/%s", m->tenant, m->cause));
+    Orlop__Problem **root = map_get(by_key, key);
+    if (!root) root = map_get(by_key, key + strlen(m->tenant));
+    return root && !*(*root)->cause ? (size_t) (root - st->problems) : index;
+}
+
+/* Prints each incident at the place of its most urgent problem: the cause, and its followers indented. */
+static void print_incidents(const Orlop__ClusterStatus *st) {
+    const size_t n = st->n_problems, printed = SIZE_MAX;
+    auto_free size_t *roots = need(mem_array(n + 1, sizeof *roots));
+    struct map by_key = {0};
+    for (size_t i = 0; i < n; i++) {
+        const Orlop__Problem *m = st->problems[i];
+        auto_free char *key =
+            need(mem_printf("%s/%s/%s/%s/%s", m->tenant, m->code, m->app, m->service, m->node));
+        ensure(map_set(&by_key, key, &st->problems[i]) == 0);
+    }
+    for (size_t i = 0; i < n; i++) roots[i] = find_root(st, &by_key, i);
+    map_fini(&by_key);
+
+    for (size_t i = 0; i < n; i++) {
+        const size_t root = roots[i];
+        if (root == printed) continue;
+        print_problem(st->problems[root], "");
+        for (size_t k = i; k < n; k++) {
+            if (roots[k] != root) continue;
+            if (k != root) print_problem(st->problems[k], "    ");
+            roots[k] = printed;
+        }
+    }
 }
 
 static int print_status(const Orlop__ClusterStatus *st, bool json) {
@@ -101,7 +137,7 @@ static int print_status(const Orlop__ClusterStatus *st, bool json) {
         print_summary(st);
         print_standbys(st);
         print_pinned(st);
-        for (size_t i = 0; i < st->n_problems; i++) print_problem(st->problems[i]);
+        print_incidents(st);
         if (total > st->n_problems) printf("\n%zu more are not shown.\n", total - st->n_problems);
     }
     return st->critical || !st->has_leader ? EXIT_CRITICAL : st->warnings ? EXIT_WARNINGS : EXIT_OK;

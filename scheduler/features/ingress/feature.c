@@ -70,6 +70,15 @@ static bool is_misconfigured(const struct state *s, const Orlop__Route *r,
            (!*settings->acme_server || !acme_settings_can_order(settings, r->host));
 }
 
+/* Returns a route node if all of them are down. */
+static const struct node *find_down_route_node(const struct state *s) {
+    const Orlop__Routing *settings = ingress_settings(s)->routing;
+    const struct node *n = NULL;
+    for (size_t i = 0; i < settings->n_nodes; i++)
+        if ((n = state_node(s, settings->nodes[i])) && n->up) return NULL;
+    return n;
+}
+
 /* A service has one problem of each kind, so that problem names all affected routes. */
 static int report_route_problems(const struct problem_sink *to, struct describe *d,
                                  const struct service *svc, const Orlop__Service *def) {
@@ -90,6 +99,8 @@ static int report_route_problems(const struct problem_sink *to, struct describe 
         broken = route_join_faults(d, broken, describe_printf(d, "%s: %s", m->url, m->trouble));
         if (is_misconfigured(d->s, route, m)) f.delay_ms = 0;
     }
+    if (f.delay_ms && problems_is_first_start(svc, to->now_ms)) f.severity = PROBLEM_WARNING;
+    f.down_node = broken ? find_down_route_node(d->s) : NULL;
     if (broken) problem_report(to, f, "%s", broken);
     f = (struct finding){.kind = PROBLEM_ROUTE_CERTIFICATE, .service = svc};
     if (expiring) problem_report(to, f, "%s", expiring);

@@ -155,5 +155,6 @@ const struct feature standby_feature = {
     .cluster_status = standby_cluster_status,
     .cluster_problems = check_standby_limit,
     .app_problems = standby_problems,
+    .automatic_recovery = standby_automatic_recovery,
     .drain_hint = standby_drain_hint,
 };

@@ -201,6 +201,58 @@ int standby_cluster_status(const struct sched *s, const char *tenant, struct are
 
 /* --- problems -------------------------------------------------------------------------------- */
 
+/* True if a failover of B is in progress, or waits only for the lease of its down node to expire. */
+static bool describe_coming_failover(const struct standby *b, const struct standby_facts *facts,
+                                     char ret[static ERR_TEXT_MAX]) {
+    SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
+    Orlop__SwapBeginRequest unused = ORLOP__SWAP_BEGIN_REQUEST__INIT;
+    struct err why = {0};
+    const Orlop__Swap *w = snaps_find_app_swap(b->state, b->owner->app->name);
+    if (!b->row || !b->node || !b->node->up) return false;
+
+    if (w && w->failover && !w->back && w->phase < ORLOP__SWAP__PHASE__STARTING &&
+        str_eq(w->failover->service, b->owner->name)) {
+        snprintf(ret, ERR_TEXT_MAX, "wait: Orlop is failing over to the standby on node %s",
+                 w->failover->to);
+        return true;
+    }
+
+    const bool is_planned = b->primary && !b->primary->up && !b->primary->returning_idx &&
+                            standby_service_should_run(b->owner) &&
+                            !standbys_is_swapping(b->state, b->row) &&
+                            failover_plan_if_due(&a, b, facts, &unused, &why) >= 0 && unused.swap;
+    if (!is_planned) return false;
+    const int64_t left_ms = failover_fence_timeout_ms(b, NULL) - facts->silent_ms;
+    snprintf(ret, ERR_TEXT_MAX,
+             "wait: Orlop will fail over to the standby on node %s by itself in about %lld s, "
+             "unless node %s returns first",
+             b->node->name, (long long) (left_ms > 0 ? left_ms : 0) / 1000 + 1, b->primary->name);
+    return true;
+}
+
+bool standby_automatic_recovery(const struct sched *s, const struct service *svc,
+                                char ret[static ERR_TEXT_MAX]) {
+    struct standby b;
+    for (size_t i = 0; standby_next(svc->app, &i, &b);)
+        for (size_t k = 0; b.row && k < b.n_members; k++) {
+            if (b.members[k] != svc) continue;
+            const struct standby_facts facts = standby_facts_of(s, &b);
+            return describe_coming_failover(&b, &facts, ret);
+        }
+    return false;
+}
+
+/* A standby needs its two nodes, and a majority of the schedulers. */
+static const struct node *find_down_node(const struct standby *b, enum health health) {
+    if (b->primary && !b->primary->up) return b->primary;
+    if (b->node && !b->node->up) return b->node;
+    for (size_t i = 0; health == NO_QUORUM && i < b->state->n_members; i++) {
+        const struct node *n = state_node(b->state, b->state->members[i].node);
+        if (n && !n->up) return n;
+    }
+    return NULL;
+}
+
 static void report_standby_problems(const struct problem_sink *to, const struct sched *s,
                                     const struct standby *b) {
     SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
@@ -218,6 +270,7 @@ static void report_standby_problems(const struct problem_sink *to, const struct 
                        b->node->name, b->node->name);
     const enum health health = assess_standby_health(s, b, &facts, &why);
     const bool is_due = failover_plan_if_due(&a, b, &facts, &unused, &blocked) < 0;
+    f.down_node = find_down_node(b, health);
     struct finding automatic = f;
     if (!b->policy->max_loss_ms && b->row && standbys_is_last_copy(b->state, b->row) &&
         !facts.copy.code)
@@ -249,6 +302,8 @@ static void report_standby_problems(const struct problem_sink *to, const struct 
         f.template = standbys_primary_status(b->state, b->row) == SOURCE_DOWN
                          ? "start the primary node, or run `orlop failover -p APP SERVICE`"
                          : "run `orlop failover -p APP SERVICE`";
+    char recovery[ERR_TEXT_MAX];
+    if (describe_coming_failover(b, &facts, recovery)) f.remedy = recovery;
     problem_report(to, f, "its standby %s: %s",
                    health == LATE      ? "is late"
                    : health == NO_ROOM ? "has no room to run"

@@ -16,6 +16,8 @@ int standby_cluster_status(const struct sched *s, const char *tenant, struct are
                            Orlop__ClusterStatus *out);
 int standby_problems(const struct problem_sink *to, const struct app *a,
                      const struct app_facts *facts);
+bool standby_automatic_recovery(const struct sched *s, const struct service *svc,
+                                char ret[static ERR_TEXT_MAX]);
 void standby_drain_hint(const struct task *t, struct err *text);
 
 #endif

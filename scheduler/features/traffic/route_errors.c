@@ -11,6 +11,7 @@
 #include "scheduler/features/descriptors.h"
 #include "scheduler/features/ingress/route_status.h"
 #include "scheduler/features/ingress/state/routes.h"
+#include "scheduler/problems/causes.h"
 #include "scheduler/problems/derive.h"
 #include "scheduler/state/rules.h"
 
@@ -96,13 +97,27 @@ static char *describe_errors(const struct sched *s, struct describe *d, const st
     return all;
 }
 
+/* NULL: the usual remedy. A rollback that does not address the cause only adds a second change to an outage. */
+static const char *choose_remedy(const struct service *svc, int64_t now_ms) {
+    if (problem_find_down_node(svc, now_ms))
+        return "a node of this app is down, and the errors may end when its services run again; "
+               "see `orlop -p APP why`";
+    if (problem_release_is_suspect(svc, now_ms))
+        return "a recent release has changed this service: find the cause in `orlop -p APP logs "
+               "SERVICE`, or revert with `orlop app rollback APP --code-only`";
+    return NULL;
+}
+
 int route_errors_problems(const struct problem_sink *to, const struct app *a,
                           const struct app_facts *facts) {
     void *svc;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &svc);) {
-        const struct finding f = {.kind = PROBLEM_ROUTE_ERRORS, .service = svc};
         const char *text = describe_errors(facts->sched, facts->ctx, svc);
-        if (text && problems_is_monitored(svc)) problem_report(to, f, "%s", text);
+        if (!text || !problems_is_monitored(svc)) continue;
+        const struct finding f = {.kind = PROBLEM_ROUTE_ERRORS,
+                                  .service = svc,
+                                  .template = choose_remedy(svc, to->now_ms)};
+        problem_report(to, f, "%s", text);
     }
     return 0;
 }

@@ -144,6 +144,10 @@ void delivery_add(struct delivery_queue *c, struct webhook_payload *l) {
     if (c->waiting > DELIVERY_QUEUE_MAX) remove_payload(c, payload_to_evict(c));
 }
 
+const struct list *delivery_queued(const struct delivery_queue *c) {
+    return &c->queue;
+}
+
 void delivery_stats(const struct delivery_queue *c, Orlop__WebhookInfo *ret) {
     ret->delivered = c->delivered;
     ret->dropped = c->dropped;
@@ -177,7 +181,7 @@ struct delivery_queue *delivery_new(uv_loop_t *loop, const Orlop__StoredWebhook 
 }
 
 void delivery_close(struct delivery_queue *c) {
-    if (c->waiting) log_warn("webhook.lost", "name=%s events=%u", c->to->name, c->waiting);
+    if (c->waiting) log_info("webhook.closed", "name=%s waiting=%u", c->to->name, c->waiting);
     list_each_safe (it, &c->queue) remove_payload(c, it);
     sender_end(c->sender);
     timer_stop(&c->timer);

@@ -20,6 +20,8 @@ void delivery_close(struct delivery_queue *c);
 const Orlop__StoredWebhook *delivery_webhook(const struct delivery_queue *c);
 /* Takes ownership of L. NULL, from a failed allocation, counts as a dropped event. */
 void delivery_add(struct delivery_queue *c, struct webhook_payload *l);
+/* The queued payloads, as a list of struct webhook_payload. */
+const struct list *delivery_queued(const struct delivery_queue *c);
 /* Fills in the counters and the last result, which is borrowed. */
 void delivery_stats(const struct delivery_queue *c, Orlop__WebhookInfo *ret);
 

@@ -15,7 +15,7 @@
 enum { TEXT_MAX = 600, SERVICE_NAME_MAX = 64 };
 
 struct digest {
-    uint64_t idx, revision;
+    uint64_t first_idx, idx, revision;
     int64_t time_ms;
     unsigned events;
     char service[SERVICE_NAME_MAX]; /* "" if the events concern several services */
@@ -88,7 +88,7 @@ static void send_digest(struct digests *d, const char *app, digest_send *send, v
     e.text = (char *) (uintptr_t) buf_str(&text);
     e.idx = g->idx;
     e.time_unix_ms = g->time_ms;
-    send(ctx, &e);
+    send(ctx, &e, g->first_idx);
     buf_fini(&text);
     free_digest(map_del(&d->apps, app));
 }
@@ -130,6 +130,7 @@ int digests_add(struct digests *d, const struct state *s, const Orlop__Event *e,
     }
 
     if (!g->events++) {
+        g->first_idx = e->idx;
         snprintf(g->service, sizeof g->service, "%s", e->service);
         if (svc) describe_release(svc, g->head, sizeof g->head);
         if (svc) g->revision = release_spec_of(svc->app)->revision;
@@ -138,7 +139,9 @@ int digests_add(struct digests *d, const struct state *s, const Orlop__Event *e,
     g->idx = e->idx;
     g->time_ms = e->time_unix_ms;
 
-    if (svc && has_succeeded(svc)) return strv_add(&g->done, e->service);
+    /* A new leader reads the start of an update when that has already ended, so a service can appear twice. */
+    if (svc && has_succeeded(svc))
+        return strv_has(&g->done, e->service) ? 0 : strv_add(&g->done, e->service);
     record_failure(g, svc, e);
     return 0;
 }

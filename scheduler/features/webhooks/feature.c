@@ -63,6 +63,11 @@ static void start(struct sched *s) {
     notifier_start(feature_data(s, &webhooks_feature), s);
 }
 
+static void tick(struct sched *s, bool may_plan) {
+    (void) may_plan;
+    notifier_tick(feature_data(s, &webhooks_feature));
+}
+
 static void stop(struct sched *s) {
     notifier_close(feature_data(s, &webhooks_feature));
 }
@@ -78,5 +83,6 @@ const struct feature webhooks_feature = {
     .methods = methods,
     .data_size = sizeof(struct notifier),
     .start = start,
+    .tick = tick,
     .stop = stop,
 };

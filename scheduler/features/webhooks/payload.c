@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
+#include <openssl/sha.h>
 #include <time.h>
 
 #include "proto/base/buf.h"
@@ -54,9 +55,9 @@ static void put_standard_body(struct buf *b, const Orlop__Event *e) {
     buf_puts(b, "}}");
 }
 
-/* "[critical] problem.opened shop/web: TEXT", and the remedy on a second line. The limits keep the text below Discord's
- * 2000 characters and, once it is escaped, below WEBHOOK_BODY_MAX. */
-static void describe_event(struct buf *b, const Orlop__Event *e) {
+/* "[critical] problem.opened shop/web: TEXT", and the remedy on a second line. The limits keep the text below
+ * PAYLOAD_TEXT_MAX. */
+void payload_describe_event(struct buf *b, const Orlop__Event *e) {
     bool opened = str_eq(e->kind, "problem.opened");
     bool resolved = str_eq(e->kind, "problem.resolved");
     if (resolved) buf_puts(b, "[ok] ");
@@ -83,37 +84,71 @@ static void escape_markup(struct buf *b, const char *text, bool slack) {
     }
 }
 
-static void put_chat_body(struct buf *b, const Orlop__Event *e, bool slack) {
-    struct buf plain, text;
-    buf_init(&plain, WEBHOOK_BODY_MAX);
+static void put_chat_body(struct buf *b, const char *plain, bool slack) {
+    struct buf text;
     buf_init(&text, WEBHOOK_BODY_MAX);
-    describe_event(&plain, e);
     if (!slack) buf_puts(&text, "```\n");
-    escape_markup(&text, buf_str(&plain), slack);
+    escape_markup(&text, plain, slack);
     if (!slack) buf_puts(&text, "\n```");
     buf_puts(b, slack ? "{\"text\":" : "{\"content\":");
     put_json_string(b, buf_str(&text), text.len);
     buf_puts(b, slack ? ",\"mrkdwn\":false,\"unfurl_links\":false,\"unfurl_media\":false}"
                       : ",\"allowed_mentions\":{\"parse\":[]}}");
-    if (buf_error(&plain) || buf_error(&text)) b->error = -ENOMEM;
-    buf_fini(&plain);
+    if (buf_error(&text)) b->error = -ENOMEM;
     buf_fini(&text);
 }
 
-struct webhook_payload *payload_new(const Orlop__Event *e, const char *id, const char *format) {
+/* Consumes BODY. */
+static struct webhook_payload *payload_from_body(struct buf *body, const char *id) {
+    struct webhook_payload *l = buf_error(body) ? NULL : mem_zalloc(sizeof *l + body->len + 1);
+    if (l) snprintf(l->id, sizeof l->id, "%s", id);
+    if (l) memcpy(l->body, body->data, body->len);
+    buf_fini(body);
+    return l;
+}
+
+struct webhook_payload *payload_new_text(const char *text, const char *id, const char *format) {
     struct buf b;
     buf_init(&b, WEBHOOK_BODY_MAX - 1);
-    if (*format)
-        put_chat_body(&b, e, str_eq(format, "slack"));
-    else
+    put_chat_body(&b, text, str_eq(format, "slack"));
+    return payload_from_body(&b, id);
+}
+
+struct webhook_payload *payload_new(const Orlop__Event *e, const char *id, const char *format) {
+    struct webhook_payload *l;
+    struct buf b;
+    buf_init(&b, WEBHOOK_BODY_MAX - 1);
+    if (*format) {
+        payload_describe_event(&b, e);
+        l = buf_error(&b) ? NULL : payload_new_text(buf_str(&b), id, format);
+        buf_fini(&b);
+    } else {
         put_standard_body(&b, e);
-    struct webhook_payload *l = buf_error(&b) ? NULL : mem_zalloc(sizeof *l + b.len + 1);
-    if (l) snprintf(l->id, sizeof l->id, "%s", id);
-    if (l) l->of_tenant = tenant_of(e->app).set;
-    if (l) l->urgent = str_eq(e->severity, "critical");
-    if (l) memcpy(l->body, b.data, b.len);
-    buf_fini(&b);
+        l = payload_from_body(&b, id);
+    }
+    if (!l) return NULL;
+
+    l->idx = e->idx;
+    l->time_ms = e->time_unix_ms;
+    l->of_tenant = tenant_of(e->app).set;
+    l->urgent = str_eq(e->severity, "critical");
     return l;
+}
+
+/* The journal repairs a character that truncation has split, so the end of a long text is left out. */
+char *payload_id_of(const Orlop__Event *e, char buf[static PAYLOAD_ID_MAX]) {
+    enum { ID_BYTES = 16 };
+    char identity[2048];
+    unsigned char digest[SHA256_DIGEST_LENGTH];
+    snprintf(identity, sizeof identity,
+             "%" PRIu64 " %" PRId64 "\n%.32s\n%.200s\n%.64s\n%.64s\n%.500s\n%.240s", e->idx,
+             e->time_unix_ms, e->kind, e->app, e->service, e->task, e->name, e->text);
+    SHA256((const unsigned char *) identity, strlen(identity), digest);
+
+    size_t len = (size_t) snprintf(buf, PAYLOAD_ID_MAX, "msg_");
+    for (size_t i = 0; i < ID_BYTES; i++)
+        len += (size_t) snprintf(buf + len, PAYLOAD_ID_MAX - len, "%02x", digest[i]);
+    return buf;
 }
 
 bool payload_build_signed_post(const struct webhook_payload *l, const Orlop__StoredWebhook *to,

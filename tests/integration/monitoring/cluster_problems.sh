@@ -38,8 +38,9 @@ await "service.crash_loop crash"
 await "service.oom_killed hog"
 
 echo "== every reader has the same list"
+eventually "^    critical  service.unavailable  shop/crash " ask status
 expect_code 9 ask status
-expect_match "status" "^critical  service.unavailable  shop/crash " "$out"
+expect_match "status" "^    critical  service.unavailable  shop/crash " "$(grep -A 4 '^warning  service.crash_loop  shop/crash ' <<<"$out")"
 expect_match "why" "service.crash_loop.*orlop -p shop logs crash" "$(ask why crash)"
 viewer=$(ask token create --api --role viewer 2>/dev/null)
 wait_until 60 get "$viewer" api/v1/whoami || fail "no HTTP API"
@@ -61,6 +62,10 @@ done
 expect_code 0 ask --tenant acme -f acme.yaml stop big
 expect_output 0 "orlop --tenant acme start big" ask --tenant acme -f acme.yaml why big
 
+echo "services: {pinned: {image: busybox, command: [sleep, 1d], stop_signal: SIGKILL, deploy: {placement: {constraints: [node.hostname == m$old]}}}}" >pinned.yaml
+expect_code 0 ask --tenant acme image import "$images/busybox.tar" busybox
+expect_code 0 ask --tenant acme -p pinned -f pinned.yaml up
+
 echo "== a change of leader"
 "$test_root/tests/integration/monitoring/webhooks.py" "$(address 254)" 8000 "$PWD" >receiver &
 receiver=$!
@@ -77,6 +82,11 @@ expect "the start time" "$before" "$(has "service.crash_loop crash")"
 expect "events of the problem" 1 "$(events '.code == "service.crash_loop" and .service == "crash"' | wc -l)"
 has_event '.kind == "volume.created"' || fail "an event was lost with the leader"
 expect "what a tenant sees of nodes" "0 0" "$(get "$acme" api/v1/cluster-status | jq -r '"\(.nodes) \([.problems[] | select(.tenant != "acme")] | length)"')"
+eventually "^node.down///m$old\$" eval "ask status --format json | jq -r '.problems[] | select(.service == \"pinned\") | .cause'"
+for path in api/v1/cluster-status api/v1/overview api/v1/events; do
+    eventually '"service.unavailable"' get "$acme" $path
+    expect_absent "a tenant's causes in $path" 'node\.down' get "$acme" $path
+done
 
 echo "== no leader"
 machine_kill $((at % 3 + 1))
@@ -92,5 +102,6 @@ each machine_boot || fail "boot"
 wait_until 60 cluster_is 3 3 || fail "the cluster does not come back"
 expect "early events" 2 "$(events '.kind == "volume.created" or .kind == "app.applied"' | wc -l)"
 expect_code 0 ask down
+expect_code 0 ask --tenant acme -p pinned down
 expect_code 0 ask --tenant acme -f acme.yaml down
 wait_until 60 ask status || fail "problems remain: $(ask status)"

@@ -2,7 +2,8 @@
 """webhooks.py ADDRESS PORT FOLDER [CERT KEY]: receives for webhooks.sh.
 
 A request for /NAME/... is held against FOLDER/NAME.secret, and is a line of FOLDER/NAME.got: status, id, whether the signature is
-right, type, app, name, sender. FOLDER/NAME.status is the answer; without it 204. A chat message goes to FOLDER/NAME.chat."""
+right, type, app, name, sender. FOLDER/NAME.status is the answer; without it 204. An accepted chat message goes to FOLDER/NAME.chat.
+A chat's status 429 comes with Discord's headers, in which Retry-After is in milliseconds."""
 import base64
 import hmac
 import http.server
@@ -26,13 +27,18 @@ class Receiver(http.server.BaseHTTPRequestHandler):
         file = Path(sys.argv[3], self.path.split("/")[1]).with_suffix
         body = self.rfile.read(int(self.headers["Content-Length"]))
         event = json.loads(body)
+        status = int(file(".status").read_text()) if file(".status").exists() else 204
         if "type" not in event:
-            with file(".chat").open("ab") as chat:
-                chat.write(body + b"\n")
-            self.send_response(204)
+            if status == 204:
+                with file(".chat").open("ab") as chat:
+                    chat.write(body + b"\n")
+            self.send_response(status)
+            if status == 429:
+                self.send_header("Retry-After", "1500")
+                self.send_header("X-RateLimit-Reset-After", "1.5")
+            self.send_header("Content-Length", "0")
             self.end_headers()
             return
-        status = int(file(".status").read_text()) if file(".status").exists() else 204
         signed = "signed" if self.is_signed(file(".secret").read_text(), body) else "FORGED"
         assert self.headers["Content-Type"] == "application/json"
         with file(".got").open("a") as got:

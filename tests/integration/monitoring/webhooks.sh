@@ -78,6 +78,12 @@ expect_code 0 ask -p chat up -d
 for name in slack discord bom; do await $name "1 0 0 HTTP 204"; done
 expect_match "Slack's text" "^app.applied chat" "$(jq -r .text slack.chat)"
 expect_match "Discord's content" "^app.applied chat" "$(jq -r .content discord.chat)"
+echo 429 >limited.status
+add limited --payload discord --kind volume.created
+expect_code 0 ask volume create burst
+await limited "0 1 0 HTTP 429"
+rm limited.status
+await limited "1 0 0 HTTP 204" # not after 1500 seconds
 add quiet --payload slack --app none
 expect "the default kinds" "slack problem.* service.update" "$(ask webhook ls --filter name=quiet --format json | jq -r '.[0] | .format, .kinds[]' | xargs)"
 add releases --payload slack --app chat --kind service.update
@@ -91,7 +97,7 @@ expect_code 0 ask app rollback chat
 await releases "2 0 0 HTTP 204"
 expect_match "a rollback" "^service.update chat/web: revision 4 \(rollback to revision 2 by .+\): done$" "$(jq -r .text releases.chat)"
 expect_code 0 ask -p chat down
-expect_code 0 ask webhook rm slack discord bom quiet releases
+expect_code 0 ask webhook rm slack discord bom limited quiet releases
 
 echo "== TLS"
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=receiver -addext "subjectAltName=IP:$(address 254)" \
@@ -109,17 +115,40 @@ ask webhook ls --format json >list
 expect "the address" "$url" "$(ask webhook ls --filter name=shop --format '{{.Host}}')"
 expect_empty "secrets" eval 'cut -c 7- shop.secret nets.secret | grep -rlF -f - -e hush list "$test_dir"/[123]/run/logs'
 
-echo "== another leader: what waited is lost, nothing comes twice, and it says that it leads"
-echo 503 >nets.status
-network five
-await nets "3 1 1 HTTP 503"
+echo "== a new leader sends what was queued, with the same IDs, and does not repeat the rest"
 old=$(leader)
-machine_kill "$old"
 at=$((old % 3 + 1))
-rm nets.status
+echo 503 | tee nets.status volumes.status >team.status
+add volumes --kind volume.created
+add team --payload slack --app chat
+network five
+expect_code 0 ask volume create queued # an event without a log entry
+for version in 3 4; do
+    sed -i "s/sleep, .d/sleep, ${version}d/" chat.yaml
+    expect_code 0 ask -p chat -f chat.yaml up
+done
+echo 'services: {big: {image: busybox, deploy: {placement: {constraints: [node.hostname == none]}}}}' >big.yaml
+expect_code 0 ask -p chat -f chat.yaml -f big.yaml up -d big
+await team "0 2 0 HTTP 503"
+await nets "3 1 1 HTTP 503"
+await volumes "0 1 0 HTTP 503"
+# The leader replicates its events and its progress together, once a second. A problem takes 5 s to resolve.
+echo 'services: {clock: {image: busybox, deploy: {placement: {constraints: [node.hostname == none]}}}}' >clock.yaml
+expect_code 0 ask -p clock -f clock.yaml up -d
+eventually problem.opened ask -p clock events --no-follow
+expect_code 0 ask -p clock -f clock.yaml stop
+eventually problem.resolved ask -p clock events --no-follow
+machine_kill "$old"
+ids=$(grep -h '^503' nets.got volumes.got | cut -d ' ' -f 2 | uniq)
 : >nets.got
+rm ./*.status
 network six
-wait_until 60 grep -q ' six ' nets.got || fail "nothing from the new leader: $(ask webhook ls)"
-expect "from the new leader" "scheduler.leader - network.created six" "$(grep -v '^503' nets.got | cut -d ' ' -f 4,6 | uniq | xargs)"
+eventually ' six ' cat nets.got
+eventually '^204' cat volumes.got
+expect "from the new leader" "network.created five scheduler.leader - network.created six" "$(grep '^204' nets.got | cut -d ' ' -f 4,6 | xargs)"
+expect "the IDs" "$ids" "$(grep -hE '^204 .* (five|queued) ' nets.got volumes.got | cut -d ' ' -f 2)"
+eventually 'service.unschedulable' cat team.chat
+eventually 'service.update chat' cat team.chat
+expect "events that the old leader had delivered" 1 "$(wc -l <shop.got)"
 expect "who sends" "$(address "$(leader $at)")" "$(tail -n 1 nets.got | cut -d ' ' -f 7)"
 expect_empty "forged ones" grep FORGED ./*.got

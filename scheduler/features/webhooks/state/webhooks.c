@@ -20,11 +20,14 @@ bool webhooks_kind_matches(const char *pattern, const char *kind) {
     return n && pattern[n - 1] == '*' ? strncmp(pattern, kind, n - 1) == 0 : str_eq(pattern, kind);
 }
 
-bool webhooks_wants(const Orlop__StoredWebhook *m, const char *kind, const char *app) {
-    if (*m->app && !names_app(m->app, app)) return false;
+bool webhooks_wants_kind(const Orlop__StoredWebhook *m, const char *kind) {
     for (size_t i = 0; i < m->n_kinds; i++)
         if (webhooks_kind_matches(m->kinds[i], kind)) return true;
     return !m->n_kinds;
+}
+
+bool webhooks_wants(const Orlop__StoredWebhook *m, const char *kind, const char *app) {
+    return (!*m->app || names_app(m->app, app)) && webhooks_wants_kind(m, kind);
 }
 
 /* Errors never quote the URL, because its path often contains a secret. */

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The table of webhooks. Administrators add and remove them, but cannot edit them. Pending deliveries are not
- * replicated (scheduler/features/webhooks). Event loop only. */
+/* The table of webhooks. Administrators add and remove them, but cannot edit them. The journal has the progress of
+ * their deliveries (../subscription.h). Event loop only. */
 #ifndef ORLOP_SCHEDULER_FEATURES_WEBHOOKS_STATE_WEBHOOKS_H
 #define ORLOP_SCHEDULER_FEATURES_WEBHOOKS_STATE_WEBHOOKS_H
 
@@ -26,6 +26,7 @@ must_use int apply__webhook_remove(struct state *s, const Orlop__WebhookRemoveRe
 const Orlop__StoredWebhook *webhooks_find(const struct state *s, const char *name);
 /* PATTERN is an event kind, or a prefix followed by "*". */
 bool webhooks_kind_matches(const char *pattern, const char *kind);
+bool webhooks_wants_kind(const Orlop__StoredWebhook *m, const char *kind);
 /* APP: a full name, as events have it. */
 bool webhooks_wants(const Orlop__StoredWebhook *m, const char *kind, const char *app);
 
