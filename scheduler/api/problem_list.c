@@ -12,8 +12,8 @@
 #include "scheduler/cluster/cluster.h"
 #include "scheduler/core/cpu_budget.h"
 #include "scheduler/core/feature.h"
+#include "scheduler/core/problem_privacy.h"
 #include "scheduler/core/task_report.h"
-#include "scheduler/problems/causes.h"
 #include "scheduler/state/rules.h"
 
 enum {

@@ -6,13 +6,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "problem_privacy.h"
 #include "proto/base/buf.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/tenant.h"
 #include "proto/platform/os_names.h"
 #include "scheduler/plan/gate.h"
-#include "scheduler/problems/causes.h"
 #include "scheduler/state/job_state.h"
 #include "scheduler/state/members.h"
 #include "scheduler/state/release/app_history.h"

@@ -4,7 +4,6 @@
 #ifndef ORLOP_SCHEDULER_PROBLEMS_CAUSES_H
 #define ORLOP_SCHEDULER_PROBLEMS_CAUSES_H
 
-#include "proto/base/str.h"
 #include "scheduler/state/state.h"
 #include "table.h"
 
@@ -20,10 +19,6 @@ const char *problem_find_cause(const struct problem_table *t, const struct state
 const char *problem_node_down_key(const char *node, char buf[static PROBLEM_KEY_MAX]);
 /* Whether a problem with CODE can have a cause, or be one. */
 bool problem_can_be_grouped(const char *code);
-/* Whether M's cause is hidden from its tenant. Only causes with a "service." code belong to the tenant. */
-static inline bool problem_cause_is_private(const Orlop__Problem *m) {
-    return *m->tenant && *m->cause && !str_starts(m->cause, "service.");
-}
 
 /* The down node that explains a symptom of SVC which began at SINCE_MS, or NULL. */
 const struct node *problem_find_down_node(const struct service *svc, int64_t since_ms);

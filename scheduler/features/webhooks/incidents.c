@@ -9,6 +9,7 @@
 #include "proto/base/mem.h"
 #include "proto/codec/sanitize.h"
 #include "proto/model/tenant.h"
+#include "scheduler/core/problem_privacy.h"
 #include "scheduler/features/silences/state/silences.h"
 #include "scheduler/features/webhooks/state/webhooks.h"
 #include "scheduler/problems/causes.h"

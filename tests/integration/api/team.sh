@@ -47,7 +47,9 @@ case_revoking_a_user_ends_all_their_access() {
     stream=$!
     wait_until 60 test -s events -a -s overview || fail "the streams do not start"
 
+    silence=$(orlop --context laptop silence add 'backup.*' --for 20d) || fail "silence add"
     expect_output 0 "SSH keys" orlop --context bob user revoke alice
+    expect_match "her silence" "orlop silence rm $silence" "$out"
     expect_match "what she has given away" "API token .*of carol.*orlop token rm" "$out"
     for credential in "$script" "$session"; do expect "a revoked token" 401 "$(status_with "$credential")"; done
     expect_match "an unused link" '"error"' "$(log_in "$unused")"

@@ -10,6 +10,7 @@
 #include "proto/base/mem.h"
 #include "proto/model/state_version.h"
 #include "scenario_int.h"
+#include "scheduler/core/problem_privacy.h"
 #include "scheduler/features/webhooks/incidents.h"
 #include "scheduler/features/webhooks/progress.h"
 #include "scheduler/problems/causes.h"
