@@ -10,7 +10,6 @@
 #include "proto/base/str.h"
 #include "proto/model/revision.h"
 #include "proto/model/state_version.h"
-#include "scheduler/state/job_state.h"
 #include "scheduler/state/swap_locks.h"
 #include "update.h"
 
@@ -415,8 +414,10 @@ int app_history_record_lost_logs(struct state *s, const struct node *n) {
     for (size_t i = 0; !r && map_next(&s->apps, &i, NULL, &app);)
         if (app_history_has_logs_on(app, n)) r = record_lost_logs(app, n);
     list_each (it, &n->tasks) {
-        const struct service *svc = list_entry(it, struct task, node_link)->service;
-        if (!r && (!svc->oneoff || jobs_run_of(svc))) r = record_lost_logs(svc->app, n);
+        const struct task *t = list_entry(it, struct task, node_link);
+        const Orlop__OneOff *oneoff = t->def->def->oneoff;
+        const bool is_in_app_logs = !oneoff || oneoff->run; /* a replica, or a job run */
+        if (!r && is_in_app_logs) r = record_lost_logs(t->service->app, n);
     }
     return r;
 }

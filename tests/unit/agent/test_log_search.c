@@ -150,6 +150,7 @@ static void read_lines(const struct scenario *c, struct lines *all) {
     struct log_reader *r = open_reader(c->since, c->tail);
     struct log_line line, open[2];
     struct buf text[2];
+    if (!c->follows) log_reader_stop_here(r);
     for (unsigned i = 0; i < 2; i++) buf_init(&text[i], BYTES_MAX);
     for (int n = 1; n;) {
         n = log_reader_next_within(r, true, &(uint64_t){0}, &line, NULL);
