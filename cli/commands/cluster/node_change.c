@@ -182,11 +182,11 @@ static int drain_one(void *ctx, struct client *c, char *name, struct arena *a) {
     /* The first report omits images that were being copied, and a copy can fail. */
     const bool has_unreported_data = d->only_copies > reported;
     if (!r && (failovers.n || has_unreported_data)) r = node_data_report(c, name, true, &has_data);
-    if (!r) printf("%s is empty%s\n", name, has_data ? " of containers, but still has data" : "");
     if (!r)
         render_message(
             "The logs of its former containers stay on %s; 'orlop node rm' makes them unavailable.",
             name);
+    if (!r) printf("%s is empty%s\n", name, has_data ? " of containers, but still has data" : "");
     return r;
 }
 
