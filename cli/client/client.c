@@ -337,7 +337,7 @@ void client_set_deployed_app(const char *app) {
 static void name_deployed_app(const ProtobufCMessage *request) {
     const ProtobufCFieldDescriptor *f =
         protobuf_c_message_descriptor_get_field_by_name(request->descriptor, "deployer_of");
-    if (f) *(char **) ((uintptr_t) request + f->offset) = deployed_app;
+    if (f && *deployed_app) *(char **) ((uintptr_t) request + f->offset) = deployed_app;
 }
 
 int client_request(struct client *c, uint32_t method, const ProtobufCMessage *request,

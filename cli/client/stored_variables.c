@@ -61,6 +61,7 @@ int stored_variables_load_project(struct cli *cli, const struct compose_options 
     struct fetch f = {.cli = cli, .client = client, .arena = &a};
     const struct compose_options o = options_with(&f, extra);
     const int r = project_load(cli, &o, ret);
+    if (r == 0) client_set_deployed_app(compose_name(*ret));
 
     /* Without the cluster, the files are known to be invalid only if they lack nothing that it could store. */
     const bool is_invalid = r && (!f.failure || !*ret || !compose_lacks_variables(*ret));

@@ -7,7 +7,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/client/client.h"
 #include "proto/base/mem.h"
 
 static struct compose_options options_of(struct cli *cli, const struct compose_options *extra) {
@@ -45,7 +44,6 @@ int project_load(struct cli *cli, const struct compose_options *extra,
     *ret = NULL;
     int r = compose_load(&o, ret);
     cli->no_file = r < 0 && lacks_file(*ret);
-    if (r == 0) client_set_deployed_app(compose_name(*ret));
     if (*ret) compose_print_issues(*ret, stderr);
     if (!*ret) (void) cli_fail(EXIT_MANIFEST, "cannot read the Compose file: %s", err_text(r));
     return r == 0 ? 0 : EXIT_MANIFEST;

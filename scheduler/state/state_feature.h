@@ -93,6 +93,8 @@ struct state_feature {
     int (*list_not_in)(const struct state *s, const struct state *backup, struct strv *list);
     /* Returns 1 if a backup has E, with the command that restores it in COMMAND (ERR_TEXT_MAX bytes). */
     int (*find_backup)(const struct state *s, const Orlop__DataEntry *e, char *command);
+    /* Returns 1 while a restore of the cluster has yet to bring back the data of APP. */
+    int (*is_restoring)(const struct state *s, const char *app);
     /* Return 1 if a standby has a copy of VOLUME, or of a volume of T. ADVICE (ERR_TEXT_MAX bytes) says how to use it. */
     int (*find_standby)(const struct state *s, const char *volume, char *advice);
     int (*find_task_standby)(const struct task *t, char *advice);

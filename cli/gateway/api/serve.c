@@ -5,7 +5,6 @@
 #include "serve.h"
 
 #include <errno.h>
-#include <sys/socket.h>
 
 #include "cli/compose/zone_file.h"
 #include "cli/core/cli.h"
@@ -20,6 +19,7 @@
 #include "proto/base/clock.h"
 #include "proto/model/sandbox.h"
 #include "reply.h"
+#include "scheme.h"
 #include "snapshot_api.pb-c.h"
 #include "source_hook.h"
 #include "sso.pb-c.h"
@@ -89,19 +89,10 @@ static const struct endpoint local_endpoints[] = {
      false},
 };
 
-static bool secure;
-
 void serve_init_and_preload(int listener, const struct http_ops *ops) {
-    int family = AF_INET;
-    (void) getsockopt(listener, SOL_SOCKET, SO_DOMAIN, &family,
-                      &(socklen_t){sizeof family}); /* on failure, assume no TLS */
-    secure = family == AF_UNIX || ops->proxied;
+    scheme_init(listener, ops->proxied);
     www_load();
     zone_file_preload_all();
-}
-
-bool serve_is_secure(void) {
-    return secure;
 }
 
 /* --- routing ---------------------------------------------------------------------------------- */
@@ -282,12 +273,12 @@ static void route_request(struct call *c) {
         e2b_upload_archive(c);
     } else if (is_webhook(r)) {
         source_hook_forward(c); /* a webhook also carries its own credentials */
-    } else if (!secure && !http_auth_is_loopback(h.host)) {
+    } else if (!scheme_is_secure() && !http_auth_is_loopback(h.host)) {
         call_fail(c, &(struct err){-EPERM,
                                    "without TLS, the Host header must be 127.0.0.1 or localhost"});
     } else if (!what && !e2b && (get || str_eq(http_method(r), "HEAD"))) {
         www_serve(c); /* no origin check: any site may link to the dashboard */
-    } else if (!http_auth_same_origin(&h, secure)) {
+    } else if (!http_auth_same_origin(&h, scheme_is_secure())) {
         reply_error_with_status(c, 403, -EPERM, "requests from other sites are refused");
     } else if (e2b) {
         authenticate_e2b_control(c, h);

@@ -11,7 +11,6 @@ enum { SERVE_SMALL_BODY = 4096 }; /* viewers' larger bodies are rate-limited */
 
 /* Call before dropping privileges. Clients of a non-TCP LISTENER, and those of a proxy, have arrived through TLS. */
 void serve_init_and_preload(int listener, const struct http_ops *ops);
-bool serve_is_secure(void);
 
 /* Their ctx is a struct orlop. The last three are for clients behind a route's proxy. */
 extern const struct http_ops serve_ops, serve_proxied_ops, serve_webhook_ops, serve_guest_ops;

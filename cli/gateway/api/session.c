@@ -7,7 +7,7 @@
 #include "cli/core/cli.h"
 #include "handlers.h"
 #include "reply.h"
-#include "serve.h"
+#include "scheme.h"
 #include "sso.pb-c.h"
 
 enum { INVITATION_MS = 10 * 60 * 1000 };
@@ -118,8 +118,7 @@ void session_make_token(struct call *c, const struct api_call *what, ProtobufCMe
 /* The provider accepts only the addresses that are registered there, so a forged Host header gains nothing. */
 static char *dashboard_address(struct call *c) {
     const char *host = http_header(c->http, "Host");
-    auto_free char *url =
-        need(mem_printf("%s://%.300s/", serve_is_secure() ? "https" : "http", host ? host : ""));
+    auto_free char *url = need(mem_printf("%s://%.300s/", scheme_name(), host ? host : ""));
     str_make_printable(url, "");
     return call_strdup(c, url);
 }

@@ -149,6 +149,7 @@ static int perform_pipeline_step(struct provider *p, struct pipeline *line,
 }
 
 int app_images_pull_or_build(const struct app_images *how, Orlop__App *app, struct arena *a) {
+    client_set_deployed_app(app->name);
     struct provider p = {.how = how, .app = app, .arena = a};
     struct err err = {0};
     int r = 0;

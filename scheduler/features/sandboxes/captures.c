@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "captures.h"
 
-#include "driver.h"
+#include "driver_data.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "scheduler/features/snapshots/create.h"

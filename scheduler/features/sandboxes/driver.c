@@ -21,18 +21,6 @@ struct sandbox_driver *sandbox_driver_of(const struct sched *s) {
 
 static void poll_sandboxes(void *ctx);
 
-void sandbox_driver_poll_after(struct sandbox_driver *d, int64_t ms) {
-    const int64_t due_ms = clock_mono_ms() + ms;
-    if (!d->sched->ready || d->sched->closing) return;
-    if (timer_active(&d->timer) && d->poll_due_ms <= due_ms) return;
-    d->poll_due_ms = due_ms;
-    timer_start(&d->timer, d->sched->loop, ms, poll_sandboxes, d);
-}
-
-bool sandbox_node_has_acked(const struct sched *s, const Orlop__Sandbox *m, const struct task *t) {
-    return agents_info_of(s->agents, t->node->name).acked_idx >= m->mod;
-}
-
 /* --- changes --- */
 
 struct batch {
@@ -241,7 +229,8 @@ void sandbox_driver_tick(struct sched *s, bool may_plan) {
 
 void sandbox_driver_start(struct sched *s) {
     struct sandbox_driver *d = sandbox_driver_of(s);
-    *d = (struct sandbox_driver){.sched = s, .waiter.turn = wake_on_state_change};
+    *d = (struct sandbox_driver){
+        .sched = s, .poll = poll_sandboxes, .waiter.turn = wake_on_state_change};
     list_init(&d->waiting);
     sched_add_waiter(s, &d->waiter);
 }

@@ -4,7 +4,7 @@
 #include <jansson.h>
 #include <stdio.h>
 
-#include "driver.h"
+#include "driver_data.h"
 #include "guest_call.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"

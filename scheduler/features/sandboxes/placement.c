@@ -7,7 +7,7 @@
 
 #include "proto/base/str.h"
 #include "scheduler/state/rules_place.h"
-#include "warm.h"
+#include "warm_choice.h"
 
 struct rank { /* lower is better, in this order */
     bool boots;

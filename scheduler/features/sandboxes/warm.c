@@ -18,32 +18,6 @@ static bool runs_sandboxes(const struct node *n) {
     return n->up && n->mode == ORLOP__NODE_MODE__NODE_ACTIVE && *n->inventory->microvms;
 }
 
-static bool suits_node(const Orlop__SandboxWarm *w, const struct node *n) {
-    return str_eq(w->version, n->inventory->version) &&
-           !pb_list_has(w->unfit_nodes, w->n_unfit_nodes, n->name);
-}
-
-/* A snapshot loses its memory when the node that has taken it is removed. */
-static bool can_be_loaded(const struct state *s, const char *tenant, const Orlop__SandboxWarm *w) {
-    const Orlop__Snap *m = sandbox_find_snapshot(s, tenant, w->snapshot);
-    for (size_t i = 0; m && i < m->n_parts; i++)
-        if (!snap_live_node_with_part(s, m->parts[i], NULL)) return false;
-    return m != NULL;
-}
-
-/* The node's own comes first, because another's may be of a different CPU type. */
-const Orlop__SandboxWarm *warm_for_node(const struct state *s, const Orlop__SandboxTemplate *t,
-                                        const struct node *n) {
-    const Orlop__SandboxWarm *newest = NULL;
-    for (size_t i = 0; i < t->n_warm; i++) {
-        const Orlop__SandboxWarm *w = t->warm[i];
-        if (!suits_node(w, n) || !can_be_loaded(s, t->tenant, w)) continue;
-        if (str_eq(w->node, n->name)) return w;
-        if (!newest) newest = w;
-    }
-    return newest;
-}
-
 bool warm_is_available(const struct state *s, const Orlop__SandboxTemplate *t) {
     void *n;
     for (size_t i = 0; t->n_warm && map_next(&s->nodes, &i, NULL, &n);)
@@ -61,7 +35,7 @@ static bool is_used(const struct state *s, const Orlop__SandboxTemplate *t,
     for (size_t i = 0; map_next(&s->nodes, &i, NULL, &value);) {
         const struct node *n = value;
         const Orlop__SandboxWarm *chosen = warm_for_node(s, t, n);
-        if (*n->inventory->microvms && (chosen ? chosen == w : suits_node(w, n))) return true;
+        if (*n->inventory->microvms && (chosen ? chosen == w : warm_suits_node(w, n))) return true;
     }
     return false;
 }
@@ -135,7 +109,7 @@ bool warm_plan_unfit_node(struct sandbox_plan *p, const Orlop__Sandbox *m) {
 
     for (size_t i = 0; i < t->n_warm; i++) {
         const Orlop__SandboxWarm *old = t->warm[i];
-        if (!str_eq(old->snapshot, m->origin) || !suits_node(old, task->node)) continue;
+        if (!str_eq(old->snapshot, m->origin) || !warm_suits_node(old, task->node)) continue;
         Orlop__SandboxWarm *w = arena_copy(p->arena, &old->base);
         if (!w) return false;
         w->unfit_nodes = NULL;

@@ -5,13 +5,11 @@
 #define ORLOP_SCHEDULER_FEATURES_SANDBOXES_WARM_H
 
 #include "run.h"
+#include "warm_choice.h"
 
 enum { WARM_MAX = 4 }; /* for each template */
 
 bool warm_is_wanted(const Orlop__SandboxTemplate *t);
-/* NULL: a sandbox of T has to boot on N. */
-const Orlop__SandboxWarm *warm_for_node(const struct state *s, const Orlop__SandboxTemplate *t,
-                                        const struct node *n);
 /* Whether any active node has one. */
 bool warm_is_available(const struct state *s, const Orlop__SandboxTemplate *t);
 

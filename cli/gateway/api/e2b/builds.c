@@ -4,7 +4,7 @@
 #include <errno.h>
 
 #include "cli/core/cli.h"
-#include "cli/gateway/api/serve.h"
+#include "cli/gateway/api/scheme.h"
 #include "control.h"
 #include "convert.h"
 #include "e2b.h"
@@ -54,7 +54,7 @@ int builds_create(struct call *c, struct control *x, struct err *err) {
 
 static void respond_upload_url(struct call *c) {
     const Orlop__SandboxBuildFile *m = ((struct control *) c->data)->response;
-    json_t *url = json_sprintf("%s://%s" UPLOAD_PATH "%s", serve_is_secure() ? "https" : "http",
+    json_t *url = json_sprintf("%s://%s" UPLOAD_PATH "%s", scheme_name(),
                                http_header(c->http, "Host"), m->ticket);
     call_respond(c, 201, json_pack("{s:b, s:o*}", "present", m->present, "url", url));
 }

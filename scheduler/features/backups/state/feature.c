@@ -125,7 +125,12 @@ static int check_data_is_restored(const struct task *t, struct err *why) {
     return err_say(why, -ENODATA, "waits for its data from the backup; see `orlop backup status`");
 }
 
+static int is_restoring(const struct state *s, const char *app) {
+    return backups_is_restoring(s, app);
+}
+
 const struct state_feature backups_state = {
+    .is_restoring = is_restoring,
     .apply = apply_backups_entry,
     .save = save_backups,
     .load = load_backups,

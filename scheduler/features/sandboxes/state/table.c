@@ -5,12 +5,12 @@
 
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
-#include "scheduler/features/backups/state/backups.h"
 #include "scheduler/features/snapshots/state/info.h"
 #include "scheduler/features/snapshots/state/snaps.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/rows.h"
 #include "scheduler/state/rules_place.h"
+#include "scheduler/state/state_feature.h"
 #include "scheduler/state/swap_locks.h"
 
 #define SNAPSHOT_PREFIX "sandbox-"
@@ -133,7 +133,7 @@ int sandbox_check_saved_disk(const struct state *s, const char *tenant, const ch
             return err_say(why, -EHOSTDOWN, "the node with the sandbox's saved disk is down");
         m = NULL;
     }
-    if (!m && backups_is_restoring(s, sandbox_backup_name(tenant, key)))
+    if (!m && STATE_FEATURES_CALL(is_restoring, s, sandbox_backup_name(tenant, key)))
         return err_say(why, -EHOSTDOWN, "the sandbox's saved disk is being restored from a backup");
     return m ? 0 : err_say(why, -ENODATA, "the sandbox's saved disk is lost");
 }
