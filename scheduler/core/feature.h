@@ -84,6 +84,8 @@ struct feature {
     /* On the leader: sets the `errors` of OUT, for the previews of APP ("": all apps). 0 or -ENOMEM. */
     int (*preview_errors)(const struct sched *s, const char *app, struct arena *a,
                           Orlop__PreviewList *out);
+    /* Adds to USED how many of the feature's objects count towards the quotas of TENANT. */
+    void (*tenant_counts)(const struct state *s, const char *tenant, Orlop__Tenant *used);
     /* What blocks an operation that holds the services of APP back (api/blocker.h), or NULL. */
     char *(*app_blocker)(struct describe *d, const char *app);
     /* Why the data of the unsaved task T cannot be saved, or NULL. */

@@ -94,9 +94,10 @@ static int create_api_token(struct cli *cli, struct token_options *options) {
     puts(d.token);
     fflush(stdout);
     fprintf(stderr,
-            "Use it%s with:\n\n    curl -H \"Authorization: Bearer $TOKEN\" %s/api/v1/app-list\nIt "
+            "Use it%s with:\n\n    curl -H \"Authorization: Bearer $TOKEN\" %s/api/v1/%s\nIt "
             "is valid for %s.\n",
             d.elsewhere ? " on the scheduler's machine" : "", d.url,
+            str_eq(options->role, "sandboxes") ? "sandbox-list" : "app-list",
             duration_text(options->ttl_ms, left));
     return EXIT_OK;
 }

@@ -61,6 +61,15 @@ static int choose_build_mode(struct cli *cli, const struct build_dir_options *f,
     return r;
 }
 
+/* The result refers to the layers of its base image, which a tenant's own store lacks. */
+static int explain_failure_for_tenant(const struct client *c, int code) {
+    if (code && c && client_acts_for_tenant(c))
+        fputs("orlop: tenants cannot build; omit --tenant, since a tenant can use an "
+              "administrator's image\n",
+              stderr);
+    return code;
+}
+
 static int build_directory(struct cli *cli, const struct build_dir_options *f,
                            const struct args *args, const struct build_options *o) {
     const struct strv *files = &cli->project.files;
@@ -69,7 +78,9 @@ static int build_directory(struct cli *cli, const struct build_dir_options *f,
         return args_error(&usage,
                           "these options require exactly one directory: 'orlop build -t NAME .'");
     int r = client_open(cli, &c);
-    if (!r) r = build_dir_run(cli, c, args->operands[0], files->n ? files->v[0] : NULL, f, o);
+    if (!r)
+        r = explain_failure_for_tenant(
+            c, build_dir_run(cli, c, args->operands[0], files->n ? files->v[0] : NULL, f, o));
     return r;
 }
 
@@ -84,7 +95,7 @@ static int build_services(struct cli *cli, const struct args *args, bool deps,
     int r = stored_variables_load_project(cli, &extra, &c, &p);
     if (r && cli->no_file && !args->n && access("Dockerfile", F_OK) == 0)
         fputs("orlop: to build ./Dockerfile, run 'orlop build -t NAME .'\n", stderr);
-    if (!r) r = build_selected_services(cli, c, p, args, deps, o);
+    if (!r) r = explain_failure_for_tenant(c, build_selected_services(cli, c, p, args, deps, o));
     compose_project_free(p);
     strv_fini(&extra.services);
     return r;

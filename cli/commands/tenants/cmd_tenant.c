@@ -147,8 +147,10 @@ static int apply_sandbox_options(const struct usage *u, const struct tenant_opti
         return args_error(u, "--keep-sandboxes must be yes or no");
     if (!w->paused_ttl) return 0;
 
+    /* It deletes files, so a forgotten unit must not mean seconds. */
+    const bool has_unit = w->paused_ttl[strspn(w->paused_ttl, "0123456789.")];
     if (!str_eq(w->paused_ttl, "never") &&
-        duration_parse_seconds(w->paused_ttl, INT32_MAX, &seconds) < 0)
+        (!has_unit || duration_parse_seconds(w->paused_ttl, INT32_MAX, &seconds) < 0))
         return args_error(u, "--paused-ttl: '%s' is not a time such as 30d, or never",
                           w->paused_ttl);
     t->paused_ttl_ms = (uint64_t) seconds * 1000;

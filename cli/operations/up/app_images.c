@@ -137,6 +137,7 @@ static int perform_pipeline_step(struct provider *p, struct pipeline *line,
         p->missing = report_missing(p, line->path, line->image, line->lost_on);
         break;
     case PIPELINE_WARNING:
+        if (err->code == -EEXIST && p->how->origin) break; /* it is about a key of a Compose file */
         render_message("orlop: %s: %s", line->service->name, err->text);
         break;
     case PIPELINE_VOLUMES_UNKNOWN:

@@ -68,6 +68,7 @@ static const struct method_binding methods[] = {
 
 const struct feature sandboxes_feature = {
     .methods = methods,
+    .tenant_counts = sandbox_quota_count,
     .data_size = sizeof(struct sandbox_driver),
     .start = sandbox_driver_start,
     .stop = sandbox_driver_stop,

@@ -63,6 +63,8 @@ Orlop__SandboxInfo *sandbox_info(struct arena *a, const struct state *s, const O
                                  : m->deadline_unix_ms;
     info->memory_lost = m->memory_lost;
     info->files_lost_since_unix_ms = m->files_lost_since_unix_ms;
+    if (m->files_lost_since_unix_ms && m->phase == SANDBOX_PAUSED)
+        info->reason = arena_strdup(a, "its disk was lost, so it has returned to its last pause");
     info->copies =
         sandbox_count_copies(s, sandbox_find_snapshot(s, m->tenant, sandbox_saved_files(m)));
     info->domain = arena_strdup(a, own_routes_sandbox_domain(s, domain));

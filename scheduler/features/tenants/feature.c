@@ -32,6 +32,7 @@ static Orlop__Tenant *current_usage(struct sched *s, struct arena *a, const char
     m->volumes = (uint32_t) u.volumes;
     m->ports = (uint32_t) u.ports;
     m->requests = request_limit_used_last_second(s, tenant);
+    feature_each (f, tenant_counts) f->tenant_counts(&s->state, tenant, m);
     return m;
 }
 

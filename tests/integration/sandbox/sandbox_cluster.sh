@@ -91,15 +91,22 @@ case_it_waits_for_its_node() {
     expect "its file" kept "$(o sandbox exec "$id" cat file)"
 }
 
-case_a_lost_disk_is_not_replaced() {
-    local home
+# The drain has paused it before, and that pause has a second copy.
+case_a_lost_disk_is_reported() {
+    local home unsaved m
     home=$(field Node)
+    for m in m1 m2 m3; do [ $m = "$home" ] || expect_code 0 o node cordon $m; done
+    unsaved=$(o sandbox create --timeout 1h) || fail "sandbox create"
+    for m in m1 m2 m3; do expect_code 0 o node activate $m; done
     machine_kill "${home#m}"
     wait_until 120 is State unavailable || fail "its state: $(o sandbox ls)"
     expect_code 0 o node demote "$home"
     expect_code 0 o node rm --force "$home"
-    wait_until 120 output_matches 'disk of sandbox .* is lost' field Error || fail "its error: $(o sandbox ls)"
-    expect_output 1 'is lost' o sandbox exec "$id" true
+    wait_until 120 output_matches 'disk was lost.*last pause' field Error || fail "its error: $(o sandbox ls)"
+    expect_output 0 'last pause|lost' o sandbox resume "$id"
+    id=$unsaved wait_until 120 output_matches 'disk of sandbox .* is lost' field Error || fail "its error: $(o sandbox ls)"
+    expect_output 1 'is lost' o sandbox exec "$unsaved" true
+    expect_code 0 o sandbox rm "$unsaved"
 }
 
 run_cases "$@"

@@ -299,6 +299,17 @@ case_numbers_are_quotas() {
     expect_memory_kept
 }
 
+case_a_failed_build_does_not_keep_its_tenant() {
+    expect_code 0 orlop tenant create gone
+    expect_output 2 "such as 30d" orlop tenant update gone --paused-ttl 90
+    expect_code 0 orlop --tenant gone sandbox template create good --image base --memory 128m --disk 64m
+    expect "its templates" 1 "$(orlop tenant inspect gone | jq '.. | .used?.sandbox_templates // empty')"
+    expect_output 1 "exit status 4" orlop --tenant gone sandbox template create bad --image base --memory 128m --disk 64m --start 'exit 4' --ready false
+    eventually 'template rm good' orlop tenant rm gone
+    expect_code 0 orlop --tenant gone sandbox template rm good
+    wait_until 120 orlop tenant rm gone || fail "$(orlop tenant rm gone 2>&1)"
+}
+
 case_a_paused_sandbox_expires() {
     local id
     id=$(acme sandbox create) || fail "sandbox create"

@@ -315,8 +315,19 @@ static int check_tenant_has_no_sandboxes(const struct state *s, const char *tena
     if (own->ordered.n)
         return state_tenant_in_use(why, tenant, "sandboxes", "sandbox rm", own->ordered.v[0]->id);
     const char *id = sandbox_first_template_of_tenant(s, tenant);
-    return id ? state_tenant_in_use(why, tenant, "sandbox templates", "sandbox template rm", id)
-              : 0;
+    const Orlop__SandboxTemplate *t = id ? map_get(&s->sandbox_templates, id) : NULL;
+    if (!t) return 0;
+    const bool is_listed = s->rules >= RULES_SANDBOX_RECIPES && *t->name && !t->incomplete;
+    return state_tenant_in_use(why, tenant, "sandbox templates", "sandbox template rm",
+                               is_listed ? t->name : id);
+}
+
+static void remove_leftovers_of_tenant(struct state *s, const char *tenant) {
+    const Orlop__SandboxTemplate *t;
+    if (s->rules < RULES_SANDBOX_RECIPES) return;
+    for (size_t i = 0; (t = rows_next(&s->sandbox_templates, &i));)
+        if (str_eq(t->tenant, tenant)) ensure(put_template(s, t->id, NULL, NULL) != -ENOMEM);
+    ensure(remove_unused_network(s, (char *) (uintptr_t) tenant) == 0);
 }
 
 const struct state_feature sandboxes_state = {
@@ -330,5 +341,6 @@ const struct state_feature sandboxes_state = {
     .tenant_changing = resend_sandbox_tasks,
     .clamp_times = clamp_deadlines,
     .check_task_data = check_disk_exists,
+    .tenant_removed = remove_leftovers_of_tenant,
     .check_tenant_removal = check_tenant_has_no_sandboxes,
 };

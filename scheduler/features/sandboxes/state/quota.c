@@ -59,13 +59,23 @@ int sandbox_quota_check(const struct state *s, const char *tenant, struct err *w
         most_bytes >> 20);
 }
 
-int sandbox_quota_check_template(const struct state *s, const char *tenant, struct err *why) {
-    const Orlop__Tenant *t = state_tenant(s, tenant);
+static struct counts count_templates(const struct state *s, const char *tenant) {
     const Orlop__SandboxTemplate *m;
     struct counts n = {.all = map_len(&s->sandbox_templates)};
     for (size_t i = 0; (m = rows_next(&s->sandbox_templates, &i));) {
         n.own += str_eq(m->tenant, tenant);
         n.of_tenants += *m->tenant != 0;
     }
-    return check_counts(s, &templates, tenant, t ? t->sandbox_templates : 0, n, why);
+    return n;
+}
+
+int sandbox_quota_check_template(const struct state *s, const char *tenant, struct err *why) {
+    const Orlop__Tenant *t = state_tenant(s, tenant);
+    return check_counts(s, &templates, tenant, t ? t->sandbox_templates : 0,
+                        count_templates(s, tenant), why);
+}
+
+void sandbox_quota_count(const struct state *s, const char *tenant, Orlop__Tenant *used) {
+    used->sandboxes = (uint32_t) sandbox_index_of_tenant(s, tenant)->ordered.n;
+    used->sandbox_templates = (uint32_t) count_templates(s, tenant).own;
 }

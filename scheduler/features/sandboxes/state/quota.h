@@ -11,5 +11,6 @@ enum { SANDBOXES_MAX = 32768, SANDBOX_TEMPLATES_MAX = 8192 }; /* of the cluster 
 must_use int sandbox_quota_check(const struct state *s, const char *tenant, struct err *why);
 must_use int sandbox_quota_check_template(const struct state *s, const char *tenant,
                                           struct err *why);
+void sandbox_quota_count(const struct state *s, const char *tenant, Orlop__Tenant *used);
 
 #endif

@@ -274,6 +274,8 @@ static int check_tenant_owns_nothing(const struct state *s, const char *name, st
         /* The sandbox network is removed with the last sandbox, so report the sandboxes instead. */
         const bool isolated = net_definition(n) && net_definition(n)->isolated;
         int e = isolated ? STATE_FEATURES_CALL(check_tenant_removal, s, name, why) : 0;
+        if (!e && isolated && s->rules >= RULES_SANDBOX_RECIPES)
+            continue; /* it goes with the tenant */
         return e ? e : state_tenant_in_use(why, name, "networks", "network rm", n->name);
     }
     for (size_t i = 0; map_next(&s->contents, &i, NULL, &value);) {
