@@ -3,6 +3,7 @@
 #include "descriptors.h"
 
 /* Tenants precede images: access is checked by digest, which the former requires.
+ * Previews rewrite a manifest after snapshots have adapted it for a clone.
  * Ingress, traffic and canary each extend the view that the previous one built. */
 const struct feature *const sched_features[SCHED_FEATURES_MAX + 1] = {
     &tenants_feature, &images_feature,   &snapshots_feature, &jobs_feature,      &ingress_feature,

@@ -18,6 +18,7 @@
 #include "proto/model/state_version.h"
 #include "restore_room.h"
 #include "scheduler/features/snapshots/snap_capture.h"
+#include "scheduler/state/previews.h"
 #include "state/contents.h"
 #include "state/sandbox_disks.h"
 
@@ -361,7 +362,7 @@ static char *take_next_app_to_back_up(struct backup_run *x) {
     int r = 0;
     for (size_t i = 0; !r && !map_len(&apps) && map_next(&s->apps, &i, &key, NULL);)
         if (data_deployed_app(s, key) && !map_get(&x->visited, key) &&
-            !sandbox_is_app(state_app(s, key)->spec->app))
+            !sandbox_is_app(state_app(s, key)->spec->app) && !state_preview(s, key))
             r = map_set(&apps, key, x);
     data_list_fini(&x->data);
     if (!r && !map_len(&apps))

@@ -3,7 +3,6 @@
 
 #include "proto/base/clock.h"
 #include "proto/identity/route_cert.h"
-#include "scheduler/features/ingress/state/routes.h"
 #include "state/acme_settings.h"
 #include "state/ingress_config.h"
 
@@ -91,5 +90,5 @@ char *certificate_status(struct describe *d, const struct service *svc, Orlop__R
     if (m->route->plain) return NULL;
     return *m->route->certificate
                ? describe_user_cert_problem(d, svc, m)
-               : describe_acme_cert_problem(d, routes_certificate_host(svc, m->route), m);
+               : describe_acme_cert_problem(d, ingress_certificate_host(svc, m->route), m);
 }

@@ -229,7 +229,7 @@ static void begin_order(struct certificates *c, const char *host, bool renewal_i
 static bool self_sign_if_needed(void *ctx, struct service *svc, const Orlop__Route *r) {
     struct certificates *c = ctx;
     if (!r->self_signed || !ingress_needs_certificate(svc, r)) return false;
-    const char *host = routes_certificate_host(svc, r);
+    const char *host = ingress_certificate_host(svc, r);
     const Orlop__StoredCertificate *old = ingress_certificate(&c->sched->state, host);
     int64_t now_s = clock_unix_ms() / 1000;
     /* A CA's certificate is never replaced: it may only seem expired, to a leader with a wrong clock. */

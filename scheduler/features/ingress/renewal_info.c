@@ -32,7 +32,7 @@ static bool select_if_due(struct check_search *search, const struct state *s, co
 
 static bool find_host_due_for_check(void *ctx, struct service *svc, const Orlop__Route *r) {
     return ingress_needs_certificate(svc, r) &&
-           select_if_due(ctx, svc->app->state, routes_certificate_host(svc, r));
+           select_if_due(ctx, svc->app->state, ingress_certificate_host(svc, r));
 }
 
 const char *renewal_info_next_due_host(struct renewal_info *r, const struct state *s,

@@ -84,7 +84,7 @@ static int list_old_revision_addresses(const struct service *svc, const struct s
 
 static int add_pem(const struct service *svc, struct arena *a, Orlop__ViewRouteName *out) {
     const Orlop__StoredCertificate *c =
-        ingress_certificate(svc->app->state, routes_certificate_host(svc, out->route));
+        ingress_certificate(svc->app->state, ingress_certificate_host(svc, out->route));
     if (*out->route->certificate)
         return routes_pem_from_secrets(svc->app->spec, out->route, a, &out->pem, NULL) == -ENOMEM
                    ? -ENOMEM

@@ -17,7 +17,6 @@
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/features/snapshots/state/snaps.h"
 #include "scheduler/features/snapshots/temporary.h"
-#include "scheduler/state/leftovers.h"
 #include "scheduler/state/rows.h"
 #include "state/previews.h"
 
@@ -60,6 +59,31 @@ static int poll_again(struct preview_job *j) {
     return op_delay(&j->op, j->error.code ? SLOW_POLL_MS : POLL_MS, choose_step);
 }
 
+/* A node that is down, and has a container of APP or takes part in its swap. NULL: there is none. */
+static const struct node *find_missing_node(const struct state *s, const char *app) {
+    const Orlop__Swap *w = snaps_find_app_swap(s, app);
+    for (size_t i = 0; w && i < w->n_fills; i++) {
+        const struct node *n = state_node(s, w->fills[i]->node);
+        if (n && !n->up) return n;
+    }
+
+    const struct app *a = state_app(s, app);
+    void *svc;
+    for (size_t i = 0; a && map_next(&a->services, &i, NULL, &svc);)
+        list_each (it, &((struct service *) svc)->tasks) {
+            const struct node *n = list_entry(it, struct task, service_link)->node;
+            if (n && !n->up) return n;
+        }
+    return NULL;
+}
+
+static int wait_for_nodes(struct preview_job *j) {
+    const struct node *n = find_missing_node(&j->op.sched->state, j->app);
+    j->error = (struct err){0};
+    if (n) err_say(&j->error, -EAGAIN, "waiting for node %s to return, or to be removed", n->name);
+    return poll_again(j);
+}
+
 static Orlop__RequestId new_request_id(struct preview_job *j) {
     Orlop__RequestId id = ORLOP__REQUEST_ID__INIT;
     ensure(os_random(j->client, sizeof j->client) == 0);
@@ -87,7 +111,7 @@ static int propose_progress(struct preview_job *j, const char *state) {
 
 static void record_failure(struct preview_job *j, int code, const char *text) {
     struct sched *s = j->op.sched;
-    if (snapshots_is_transient(code)) { /* usually another snapshot of the original */
+    if (code == -EBUSY) { /* another snapshot or a restore of the original is running */
         j->retry_ms = clock_mono_ms() + BUSY_RETRY_MS;
         return;
     }
@@ -192,8 +216,10 @@ static int continue_copy(struct preview_job *j, const Orlop__Preview *m) {
         record_failure(j, -EIO, w->text);
     }
 
-    const bool is_swapping = (w && !snaps_swap_is_over(w)) || state_app(s, j->app);
-    if (is_swapping || clock_mono_ms() < j->retry_ms) return poll_again(j);
+    if (w && !snaps_swap_is_over(w)) return wait_for_nodes(j);
+
+    /* A swap that was undone removes its app. */
+    if (state_app(s, j->app) || clock_mono_ms() < j->retry_ms) return poll_again(j);
     return begin_copy(j, m);
 }
 
@@ -215,12 +241,6 @@ static int remove_app(struct preview_job *j) {
     return op_propose(&j->op, ORLOP__ENTRY__WHAT_APP_REMOVE, &q, after_removal_proposed);
 }
 
-/* A container on a node that is down keeps its app in the state. */
-static void note_awaited_node(struct preview_job *j, const struct app *a) {
-    const struct node *n = a ? leftovers_node_if_only_leftovers(a) : NULL;
-    if (n) err_say(&j->error, -EAGAIN, "waiting for node %s to return, or to be removed", n->name);
-}
-
 static int continue_removal(struct preview_job *j, const Orlop__Preview *m) {
     const struct state *s = &j->op.sched->state;
     const struct app *a = state_app(s, j->app);
@@ -229,10 +249,7 @@ static int continue_removal(struct preview_job *j, const Orlop__Preview *m) {
     /* Also after a plain `down`, which leaves the volumes. */
     const bool needs_removal = a && (!a->removing || !j->app_removal_applied);
     if (needs_removal && swaps_check_removal(s, j->app, NULL) == 0) return remove_app(j);
-    if (!preview_app_is_gone(s, m)) {
-        note_awaited_node(j, a);
-        return poll_again(j);
-    }
+    if (!preview_app_is_gone(s, m)) return wait_for_nodes(j);
 
     const int r = preview_images_remove_next(&j->images, &j->op, m, choose_step);
     return r == OP_DONE ? propose_progress(j, "") : r;

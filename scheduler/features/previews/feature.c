@@ -12,6 +12,7 @@
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/state/rows.h"
 #include "state/hosts.h"
+#include "state/manifest.h"
 #include "state/previews.h"
 
 static struct preview_driver *driver_of(const struct sched *s) {
@@ -117,4 +118,5 @@ const struct feature previews_feature = {
     .start = start,
     .tick = tick,
     .fini = fini,
+    .rewrite_app = preview_rewrite_app,
 };

@@ -86,8 +86,8 @@ case_a_node_is_down() {
     expect_code 0 o preview up a
     machine_kill 3
     eventually 'm3 .*down' o node ls
-    expect_output 1 "copy of the data is incomplete.*m3" o preview up b
-    expect_output 1 "waiting for node m3" o preview rm a
+    expect_output 1 "copy of the data is incomplete.*m3" o preview up b --wait-timeout 120
+    expect_output 1 "waiting for node m3" o preview rm a --wait-timeout 120
     machine_boot 3
     eventually "^https://shop-b" o preview up b
     eventually '^original$' get b

@@ -66,12 +66,12 @@ case_bad_requests() {
 }
 
 case_names_of_other_apps() {
-    echo '{services: {web: {image: busybox, command: ["true"], volumes: ["v:/v"]}}, volumes: {v: }}' >other.yaml
+    echo '{services: {web: {image: busybox, command: ["true"], volumes: ["db:/db"]}}, volumes: {db: }}' >other.yaml
     expect_code 0 orlop -p shop-prod -f other.yaml up
     expect_output 1 "already exists" orlop preview up prod
     expect_code 0 orlop -p shop-prod down
     expect_output 1 "has volumes" orlop preview up prod
-    expect_code 0 orlop volume rm shop-prod_v
+    expect_code 0 orlop volume rm shop-prod_db
     expect_code 0 orlop -p shop-next env set KEY=1
     expect_output 1 "has stored variables" orlop preview up next
 }
@@ -152,12 +152,14 @@ case_a_deployer_has_the_originals_rights() {
     V=3 expect_code 0 orlop --context ci -p shop-a -f remote.yaml up
     with "cap_add: [SYS_TIME]"
     expect_output 7 "only an administrator" orlop --context ci -p shop-a -f remote.yaml -f more.yaml up
-    with "ports: ['127.0.0.1:2222:22']"
+    with "ports: ['2222:80']"
     expect_output 7 "only an administrator" orlop --context ci -p shop-a -f remote.yaml -f more.yaml up
 }
 
 case_a_closed_preview_leaves_nothing() {
     command -v buildah >/dev/null || { skip_case "buildah is not installed"; return; }
+    local before
+    before=$(orlop image ls --format json | jq -c 'map([.digest, .names]) | sort')
     mkdir image && printf 'FROM busybox\nRUN touch /built\n' >image/Dockerfile
     with "image: !reset null, build: image, volumes: ['old:/old']" "volumes: {old: }"
     expect_code 0 orlop --context ci -p shop-a -f remote.yaml -f more.yaml up --build
@@ -167,7 +169,7 @@ case_a_closed_preview_leaves_nothing() {
     expect_output 0 build/apps/shop-a traces shop-a
     expect_code 0 orlop preview rm a
     expect_nothing_left shop-a
-    expect "images" 1 "$(orlop image ls -q | wc -l)"
+    expect "images" "$before" "$(orlop image ls --format json | jq -c 'map([.digest, .names]) | sort')"
 }
 
 case_expiry_and_down() {

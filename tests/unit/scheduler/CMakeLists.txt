@@ -8,6 +8,7 @@ orlop_unit_test(test_scheduler_random SOURCES test_random.c random_verbs.c LIBS 
 orlop_unit_test(test_release_model SOURCES test_release_model.c release_model.c release_sim.c random_verbs.c LIBS orlop_scheduler_testlib)
 orlop_unit_test(test_place SOURCES test_place.c LIBS orlop_test_state)
 target_link_options(test_place PRIVATE -Wl,--wrap=fit_pick) # it compares by itself, and says the seed
+orlop_unit_test(test_preview_hosts SOURCES test_preview_hosts.c LIBS orlop_scheduler_core)
 orlop_unit_test(test_preemption SOURCES test_preemption.c LIBS orlop_scheduler_testlib)
 orlop_unit_test(test_packing SOURCES test_packing.c LIBS orlop_test_state)
 target_compile_definitions(test_packing PRIVATE RECORDED="${CMAKE_CURRENT_SOURCE_DIR}/packing.txt")

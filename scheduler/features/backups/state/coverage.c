@@ -72,6 +72,7 @@ static void list_omitted_data_of_app(struct arena *a, const struct app *app,
 static void list_if_excluded(struct arena *a, const struct state *s, const Orlop__DataEntry *e,
                              Orlop__BackupStatus *out) {
     char what[DATA_TEXT_MAX];
+    if (state_preview(s, e->app)) return;
     const struct app *app = data_deployed_app(s, e->app);
     const char *reason = !app && s->rules < RULES_DATA_RECORDS ? "no app uses it" : e->excluded;
     if (!*reason || (app && !e->diverged && spec_find(app->spec, e->service))) return;

@@ -6,6 +6,7 @@
 
 #include "backups.h"
 #include "scheduler/features/images/state/image_holders.h"
+#include "scheduler/state/previews.h"
 
 /* Adds to `not_covered`, including the notes of RECORD. */
 void coverage_list_omitted(struct arena *a, const struct state *s,
@@ -23,7 +24,7 @@ must_use int coverage_add_images(const struct state *s, unsigned holders, struct
 Orlop__BackupImages *coverage_list_saved_images(struct arena *a, const Orlop__BackupCatalog *c);
 
 static inline bool coverage_has_app(const struct app *app) {
-    return !app->removing && !app->spec->app->verification;
+    return !app->removing && !app->spec->app->verification && !state_preview(app->state, app->name);
 }
 
 /* Formats a printable line of limited length; NULL if A is exhausted. */

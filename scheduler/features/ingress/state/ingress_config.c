@@ -14,6 +14,7 @@
 #include "proto/validate/route_options.h"
 #include "routes.h"
 #include "scheduler/state/changes.h"
+#include "scheduler/state/previews.h"
 #include "scheduler/state/rows.h"
 
 enum { ROUTING_BUDGET = 1 << 20, ROUTING_TEXT_MAX = 1024 };
@@ -157,6 +158,16 @@ const Orlop__EntryCertificate *ingress_acme_certificate(const struct state *s, c
     return c && c->last->pem.len && *server && str_eq(c->last->server, server) ? c->last : NULL;
 }
 
+/* A certificate for each preview would soon reach the CA's rate limit. Only the DNS challenge can give a wildcard. */
+const char *ingress_certificate_host(const struct service *svc, const Orlop__Route *r) {
+    const struct state *s = svc->app->state;
+    const Orlop__Preview *preview = state_preview(s, svc->app->name);
+    const Orlop__PreviewSettings *m = preview ? state_preview_settings(s, preview->original) : NULL;
+    const bool is_covered = m && route_matches_pattern(r->host, m->hosts) &&
+                            acme_settings_use_dns(ingress_settings(s)->routing, m->domain);
+    return is_covered ? m->hosts : r->host;
+}
+
 bool ingress_needs_certificate(const struct service *svc, const Orlop__Route *r) {
     return !r->plain && !*r->certificate &&
            routes_tenant_may_use_host(svc->app->state, svc->app->spec->app->tenant, r->host);
@@ -193,7 +204,7 @@ static int compare_tenants_round_robin(const char *turn, const char *a, const ch
 static bool select_if_more_urgent(void *ctx, struct service *svc, const Orlop__Route *r) {
     struct most_due *d = ctx;
     const char *tenant = svc->app->spec->app->tenant;
-    const char *host = routes_certificate_host(svc, r);
+    const char *host = ingress_certificate_host(svc, r);
     if (!ingress_needs_certificate(svc, r) ||
         !acme_settings_can_order(ingress_settings(d->s)->routing, host))
         return false;
@@ -251,7 +262,7 @@ static int store_certificate(struct routing *r, const Orlop__StoredCertificate *
 
 /* Returns true, which stops the iteration, if memory runs out. */
 static bool collect_host(void *hosts, struct service *svc, const Orlop__Route *r) {
-    return map_set(hosts, routes_certificate_host(svc, r), svc) < 0;
+    return map_set(hosts, ingress_certificate_host(svc, r), svc) < 0;
 }
 
 /* The certificate limit exceeds the route limit, so a full table has an unused entry. */
@@ -271,7 +282,7 @@ static int drop_unused_certificate(struct state *s) {
 static bool emit_certificate_event(void *ctx, struct service *svc, const Orlop__Route *r) {
     const Orlop__EntryCertificate *e = ctx;
     char text[ROUTING_TEXT_MAX];
-    if (!str_eq(routes_certificate_host(svc, r), e->host) || r->plain || *r->certificate)
+    if (!str_eq(ingress_certificate_host(svc, r), e->host) || r->plain || *r->certificate)
         return false;
     snprintf(text, sizeof text, "%s: %s", e->host,
              !e->pem.len  ? e->refusal

@@ -28,6 +28,8 @@ bool ingress_is_proxy(const struct state *s, const char *node);
 const Orlop__StoredCertificate *ingress_certificate(const struct state *s, const char *host);
 /* HOST's certificate if the configured ACME server issued it, else NULL. */
 const Orlop__EntryCertificate *ingress_acme_certificate(const struct state *s, const char *host);
+/* The name in the certificate for route R of SVC: its host, or the wildcard that previews share. Borrowed. */
+const char *ingress_certificate_host(const struct service *svc, const Orlop__Route *r);
 /* Whether Orlop must provide the certificate for route R of SVC. */
 bool ingress_needs_certificate(const struct service *svc, const Orlop__Route *r);
 /* When to request or renew HOST's certificate, in Unix ms. */

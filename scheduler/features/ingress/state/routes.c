@@ -3,8 +3,6 @@
 
 #include <errno.h>
 
-#include "acme_settings.h"
-#include "ingress_config.h"
 #include "proto/model/setting_versions.h"
 #include "proto/model/state_version.h"
 #include "proto/validate/route.h"
@@ -71,16 +69,6 @@ int routes_basic_auth_users(const struct spec *p, const Orlop__Route *r, Protobu
     return 0;
 }
 
-/* A certificate for each preview would soon reach the CA's rate limit. Only the DNS challenge can give a wildcard. */
-const char *routes_certificate_host(const struct service *svc, const Orlop__Route *r) {
-    const struct state *s = svc->app->state;
-    const Orlop__Preview *preview = state_preview(s, svc->app->name);
-    const Orlop__PreviewSettings *m = preview ? state_preview_settings(s, preview->original) : NULL;
-    const bool is_covered = m && route_matches_pattern(r->host, m->hosts) &&
-                            acme_settings_use_dns(ingress_settings(s)->routing, m->domain);
-    return is_covered ? m->hosts : r->host;
-}
-
 bool routes_each(const struct state *s, routes_visit fn, void *ctx) {
     void *value;
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
@@ -97,7 +85,9 @@ bool routes_each(const struct state *s, routes_visit fn, void *ctx) {
 }
 
 static bool mark_routed_service_changed(void *host, struct service *svc, const Orlop__Route *r) {
-    if (!host || str_eq(host, routes_certificate_host(svc, r)))
+    const bool may_use_wildcard = host && state_preview(svc->app->state, svc->app->name) &&
+                                  route_matches_pattern(r->host, host);
+    if (!host || str_eq(host, r->host) || may_use_wildcard)
         state__touch_service(svc->app->state, svc);
     return false;
 }

@@ -27,9 +27,6 @@ must_use int routes_pem_from_secrets(const struct spec *p, const Orlop__Route *r
 must_use int routes_basic_auth_users(const struct spec *p, const Orlop__Route *r,
                                      ProtobufCBinaryData *ret, struct err *why);
 
-/* The name in the certificate for route R of SVC: its host, or the wildcard that previews share. Borrowed. */
-const char *routes_certificate_host(const struct service *svc, const Orlop__Route *r);
-
 /* Calls FN for every route until it returns true, and returns whether it did. */
 typedef bool (*routes_visit)(void *ctx, struct service *svc, const Orlop__Route *r);
 bool routes_each(const struct state *s, routes_visit fn, void *ctx);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Registers previews with the state machine. */
+#include "inherited.h"
 #include "manifest.h"
 #include "previews.h"
 #include "proto/base/mem.h"
@@ -20,6 +21,9 @@ static int apply_entry(struct state *s, const Orlop__Entry *e, struct buf *respo
         return previews_close(s, e->preview_close, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_PREVIEW_PROGRESS)
         return previews_advance(s, e->preview_progress, why);
+    if (e->what_case == ORLOP__ENTRY__WHAT_VARIABLE_CHANGE &&
+        str_ends(e->variable_change->app, PREVIEW_ALL_SUFFIX))
+        return preview_variables_change_all(s, e->variable_change, why);
     return ENTRY_NOT_HANDLED;
 }
 

@@ -147,7 +147,7 @@ static void delete_image_names(struct state *s, const Orlop__Preview *m) {
 
 /* --- everything ------------------------------------------------------------------------------ */
 
-static int delete_snapshots(struct state *s, const char *app) {
+int preview_delete_snapshots(struct state *s, const char *app) {
     const Orlop__Snap *m;
     int r = 0;
     while (!r && (m = snaps_next_of_app(s, app, &(size_t){0}))) {
@@ -161,7 +161,7 @@ static int delete_snapshots(struct state *s, const char *app) {
 int preview_delete_leftovers(struct state *s, const Orlop__Preview *m, struct err *why) {
     int r = apply__end_swap_on_app_removal(s, m->app, true);
     if (!r) r = delete_volumes(s, m->app, why);
-    if (!r) r = delete_snapshots(s, m->app);
+    if (!r) r = preview_delete_snapshots(s, m->app);
     if (r < 0) return r;
 
     if (snaps_find_app_swap(s, m->app)) snaps__delete_swap(s, m->app);

@@ -13,6 +13,8 @@ must_use int preview_list_images(const struct state *s, Orlop__Preview *m, struc
 /* Whether the tag FULL was built or uploaded for M. */
 bool preview_owns_image_name(const Orlop__Preview *m, const char *full);
 
+/* For apply. Only -ENOMEM is returned. */
+must_use int preview_delete_snapshots(struct state *s, const char *app);
 /* For apply, once M's app is gone. -EBUSY: the nodes must delete some volumes before they can be given more. */
 must_use int preview_delete_leftovers(struct state *s, const Orlop__Preview *m, struct err *why);
 

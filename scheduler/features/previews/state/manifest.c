@@ -8,6 +8,7 @@
 #include "proto/model/preview.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/features/variables/state/variables.h"
+#include "scheduler/state/policy.h"
 #include "scheduler/state/previews.h"
 #include "scheduler/state/release/app_history.h"
 
@@ -19,19 +20,10 @@ int preview_check_ready(const Orlop__Preview *m, struct err *why) {
                    m->app, m->original);
 }
 
-/* A ready preview has both. */
 struct origin {
     const struct app *app;
     const Orlop__PreviewSettings *settings;
 };
-
-static int find_origin(const struct state *s, const char *preview, struct origin *ret,
-                       struct err *why) {
-    const char *original = state_preview(s, preview)->original;
-    *ret = (struct origin){state_app(s, original), state_preview_settings(s, original)};
-    if (ret->app && ret->settings) return 0;
-    return err_say(why, -EBUSY, "preview %s is being removed", preview);
-}
 
 static bool is_shared(const struct origin *o, const char *name) {
     return *name && pb_list_has(o->settings->shared, o->settings->n_shared, name);
@@ -71,29 +63,26 @@ static void drop_unshared_certificate(const struct origin *o, Orlop__Route *r) {
     if (!is_shared(o, r->certificate) || !is_shared(o, r->key)) r->certificate = r->key = none;
 }
 
-int preview_rewrite_routes(const struct state *s, Orlop__App *app, bool is_partial, struct arena *a,
-                           struct err *why) {
-    struct origin o;
-    int e = find_origin(s, app->name, &o, why);
-    if (e < 0) return e;
-
+static int rewrite_routes(const struct origin *o, Orlop__App *app, bool is_partial, struct arena *a,
+                          struct err *why) {
     /* New names depend on all the old ones, so they are chosen from a copy. */
     const Orlop__App *before = arena_copy(a, &app->base);
     if (!before) return -ENOMEM;
-    const char *main_host = choose_main_host(&o, before, is_partial), *domain = o.settings->domain;
+    int e = 0;
+    const char *main_host = choose_main_host(o, before, is_partial), *domain = o->settings->domain;
 
     for (size_t i = 0; !e && i < app->n_services; i++)
         for (size_t k = 0; !e && k < app->services[i]->n_routes; k++) {
             Orlop__Route *r = app->services[i]->routes[k];
             char host[PREVIEW_HOST_MAX];
             if (!preview_owns_host(app->name, domain, r->host)) {
-                drop_unshared_certificate(&o, r);
+                drop_unshared_certificate(o, r);
                 r->host =
                     arena_strdup(a, str_eq(r->host, main_host)
                                         ? preview_main_host(app->name, domain, host)
                                         : preview_further_host(before, r->host, domain, host));
             }
-            e = r->host ? check_host_is_free(s, app->name, r->host, why) : -ENOMEM;
+            e = r->host ? check_host_is_free(o->app->state, app->name, r->host, why) : -ENOMEM;
         }
     return e;
 }
@@ -226,18 +215,31 @@ static int check_against(const struct origin *o, const Orlop__App *original, con
     return e;
 }
 
-int preview_check_sharing(const struct state *s, Orlop__App *app, struct err *why) {
-    struct origin o;
-    int e = find_origin(s, app->name, &o, why);
-    if (e < 0) return e;
-    drop_unused_secrets(app);
-
+static int check_sharing(const struct origin *o, const Orlop__App *app, struct err *why) {
     /* A deployer may use what an earlier revision of the original was allowed, so those count too. */
     const struct spec *p;
-    e = check_against(&o, o.app->spec->app, app, why);
-    for (size_t i = 0; !e && (p = app_history_at(o.app, i)); i++) {
-        e = check_against(&o, p->app, app, why);
+    int e = check_against(o, o->app->spec->app, app, why);
+    for (size_t i = 0; !e && (p = app_history_at(o->app, i)); i++) {
+        e = check_against(o, p->app, app, why);
         if (!p->restricted) break;
     }
     return e;
+}
+
+int preview_rewrite_app(const struct state *s, Orlop__App *app, const struct strv *only,
+                        struct arena *a, struct strv *warnings, struct err *why) {
+    char key[TENANT_FULL_MAX];
+    const Orlop__Preview *m = state_preview(s, state_app_key(s, app, key));
+    (void) warnings;
+    if (!m) return 0;
+    int e = preview_check_ready(m, why);
+    if (e < 0) return e;
+
+    const struct origin o = {state_app(s, m->original), state_preview_settings(s, m->original)};
+    if (!o.app || !o.settings) return err_say(why, -EBUSY, "preview %s is being removed", m->app);
+    e = rewrite_routes(&o, app, only->n > 0, a, why);
+    if (e < 0) return e;
+
+    drop_unused_secrets(app);
+    return check_sharing(&o, app, why);
 }

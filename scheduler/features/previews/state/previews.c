@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "hosts.h"
+#include "inherited.h"
 #include "leftover.h"
 #include "proto/model/preview.h"
 #include "proto/model/setting_versions.h"
@@ -12,7 +13,6 @@
 #include "scheduler/features/ingress/state/routes.h"
 #include "scheduler/features/snapshots/state/apply_snap.h"
 #include "scheduler/features/snapshots/state/snaps.h"
-#include "scheduler/features/variables/state/preview_variables.h"
 #include "scheduler/state/rows.h"
 #include "scheduler/state/state_feature.h"
 
@@ -75,7 +75,8 @@ static int begin_removal(struct state *s, const Orlop__Preview *m) {
     Orlop__Preview next = *m;
     SCOPED_ARENA(a, ROW_BUDGET);
     if (str_eq(m->state, removing)) return 0;
-    const int r = preview_list_images(s, &next, &a);
+    int r = preview_list_images(s, &next, &a);
+    if (!r) r = preview_delete_snapshots(s, m->app); /* they would keep its images on the nodes */
     return r < 0 ? r : enter_state(s, next, removing);
 }
 

@@ -15,7 +15,6 @@
 #include "proto/model/shared_ns.h"
 #include "proto/model/standby.h"
 #include "proto/validate/check.h"
-#include "scheduler/features/previews/state/manifest.h"
 #include "scheduler/state/data/locality.h"
 
 enum { CLONE_PORT_FIRST = 32768, CLONE_PORT_LAST = 60999 };
@@ -216,7 +215,8 @@ static void drop_routes(struct renaming *c, Orlop__Service *d) {
     for (size_t k = 0; k < had; k++) {
         Orlop__Route *route = d->routes[k];
         const bool is_taken = !c->later || clone_original_has_host(c->later, route->host);
-        if (!is_taken || is_preview(c)) d->routes[d->n_routes++] = route; /* renamed later */
+        if (!is_taken || is_preview(c))
+            d->routes[d->n_routes++] = route; /* features/previews renames it */
         for (size_t i = 0; is_taken && *route->host != '*' && i < d->n_networks; i++)
             add_alias(c, d->networks[i], route->host);
     }
@@ -450,8 +450,7 @@ int clone_app_again(const struct state *s, Orlop__App *app, const struct strv *o
                     struct arena *a, struct strv *warnings, struct err *why) {
     struct clone_context context;
     if (!clone_context_find(s, app, &context)) return 0;
-    int r = context.preview ? preview_check_ready(context.preview, why) : 0;
-    if (!r) r = check_app(app, why); /* its limits bound the work */
+    int r = check_app(app, why); /* its limits bound the work */
     if (r < 0) return r;
 
     const struct clone_options defaults = {0};
@@ -466,8 +465,6 @@ int clone_app_again(const struct state *s, Orlop__App *app, const struct strv *o
     r = adapt_app(&c, why);
     const char *kind = context.preview ? "preview" : "clone";
     if (r == -EINVAL) return err_wrap(why, r, "%s is a %s of %s", app->name, kind, c.original);
-    if (!r && context.preview) r = preview_rewrite_routes(s, app, only->n > 0, a, why);
-    if (!r && context.preview) r = preview_check_sharing(s, app, why);
 
     for (size_t i = 0; !r && i < changes.n_notes; i++) {
         char text[2 * ERR_TEXT_MAX];

@@ -3,7 +3,6 @@
 
 #include <stdlib.h>
 
-#include "preview_variables.h"
 #include "proto/base/mem.h"
 #include "proto/model/preview.h"
 #include "proto/model/state_version.h"
@@ -211,7 +210,7 @@ static int apply_entry(struct state *s, const Orlop__Entry *e, struct buf *respo
     (void) response;
     if (e->what_case != ORLOP__ENTRY__WHAT_VARIABLE_CHANGE) return ENTRY_NOT_HANDLED;
     if (str_ends(e->variable_change->app, PREVIEW_ALL_SUFFIX))
-        return preview_variables_change_all(s, e->variable_change, why);
+        return ENTRY_NOT_HANDLED; /* features/previews repeats it for each preview */
     return variables_change(s, e->variable_change, why);
 }
 

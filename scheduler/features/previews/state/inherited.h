@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /* The variables that a preview inherits: the shared ones of its original, overridden by those of ORIGINAL.previews. They are
  * copied, so each preview can also have its own. For apply. */
-#ifndef ORLOP_SCHEDULER_FEATURES_VARIABLES_STATE_PREVIEW_VARIABLES_H
-#define ORLOP_SCHEDULER_FEATURES_VARIABLES_STATE_PREVIEW_VARIABLES_H
+#ifndef ORLOP_SCHEDULER_FEATURES_PREVIEWS_STATE_INHERITED_H
+#define ORLOP_SCHEDULER_FEATURES_PREVIEWS_STATE_INHERITED_H
 
 #include "scheduler/state/state.h"
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "preview_variables.h"
+#include "inherited.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -7,9 +7,9 @@
 #include "proto/model/preview.h"
 #include "proto/validate/variables.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
+#include "scheduler/features/variables/state/variables.h"
 #include "scheduler/state/previews.h"
 #include "scheduler/state/rows.h"
-#include "variables.h"
 
 static Orlop__Variable *find_in(Orlop__Variable *const *list, size_t n, const Orlop__Variable *v) {
     for (size_t i = 0; i < n; i++)
