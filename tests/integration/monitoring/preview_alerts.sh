@@ -33,5 +33,5 @@ expect_absent "events" problem.opened orlop events --no-follow
 
 # Messages are sent in order, so the one about the original shows that none is still queued.
 expect_code 0 orlop up -d --force-recreate
-eventually 'service.update shop' cat team.chat
+eventually 'app.applied shop: ' cat team.chat
 expect_absent "the chat" shop-a cat team.chat
