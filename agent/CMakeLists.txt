@@ -24,8 +24,10 @@ target_link_libraries(orlop_agent_streams PUBLIC orlop_options orlop_base orlop_
   orlop_agent_env orlop_agent_threads orlop_keeper_client orlop_logfile orlop_tree PkgConfig::libuv)
 
 # Logs on their way to syslog and journald.
-add_library(orlop_agent_forward STATIC logs/cursor.c logs/forward.c logs/message.c logs/socket.c)
-target_link_libraries(orlop_agent_forward PUBLIC orlop_agent_streams orlop_logfile orlop_proto PkgConfig::libuv)
+add_library(orlop_agent_forward STATIC logs/counted_reader.c logs/cursor.c logs/forward.c logs/message.c logs/socket.c
+  logs/syslog_forward.c logs/syslog_sender.c logs/tls.c)
+target_link_libraries(orlop_agent_forward PUBLIC orlop_agent_streams orlop_logfile orlop_proto PkgConfig::libuv
+  PRIVATE PkgConfig::libssl PkgConfig::libcrypto)
 
 # The IMAGE_* requests.
 add_library(orlop_agent_images STATIC images/incoming.c images/redact.c images/call.c images/collection.c images/rotated_logs.c images/manage.c images/fetch.c images/images.c images/import.c images/replicate.c images/offer.c images/omissions.c images/prefetch.c images/pull.c images/registry.c images/send.c images/evict.c images/source.c images/state_usage.c images/tenant_usage.c)

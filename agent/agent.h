@@ -40,6 +40,7 @@ struct agent {
     struct logs *logs;
     struct log_archive *log_archive;
     struct log_forwards *forwards;
+    struct syslog_forward *syslog; /* NULL: the cluster has no syslog server */
     struct execs *execs;
     struct history *history; /* recent metrics */
     struct billing billing;

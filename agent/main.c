@@ -27,6 +27,7 @@
 #include "agent/images/images.h"
 #include "agent/ingress/routes.h"
 #include "agent/logs/forward.h"
+#include "agent/logs/syslog_forward.h"
 #include "agent/network/conntrack.h"
 #include "agent/network/firewall.h"
 #include "agent/network/ports.h"
@@ -177,7 +178,10 @@ static bool remove_all(struct process *p) {
 
 /* What containers said when they were stopped: the machine may be off for long. */
 static bool last_lines_sent(struct process *p) {
-    return !log_forwards_busy(p->agent.forwards) || ++p->log_checks >= HALT_LOG_CHECKS_MAX;
+    const struct agent *a = &p->agent;
+    const bool busy =
+        log_forwards_busy(a->forwards) || (a->syslog && syslog_forward_is_busy(a->syslog));
+    return !busy || ++p->log_checks >= HALT_LOG_CHECKS_MAX;
 }
 
 /* Has a wanted stop come to its end? */
@@ -436,6 +440,11 @@ static Orlop__MemoryShortage *report_memory(void *ctx) {
     return oom_report_shortage(((struct agent *) ctx)->oom);
 }
 
+static Orlop__SyslogReport *report_syslog(void *ctx) {
+    struct agent *a = ctx;
+    return a->syslog ? syslog_forward_report(a->syslog) : NULL;
+}
+
 static void report_storage(void *ctx, Orlop__Heartbeat *h) {
     struct agent *a = ctx;
     h->wants_collection = a->image_requests && agent_images_wants_collection(a->image_requests);
@@ -459,6 +468,7 @@ static void report_task(void *ctx, struct task *t) {
 static const struct asession_ops session_ops = {.proxy = proxy_status,
                                                 .volumes = report_volumes,
                                                 .memory = report_memory,
+                                                .syslog = report_syslog,
                                                 .storage = report_storage,
                                                 .report_anonymous = report_anonymous,
                                                 .report_daemons = report_daemons,

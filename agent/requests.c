@@ -17,6 +17,7 @@
 #include "agent/logs/archive.h"
 #include "agent/logs/forward.h"
 #include "agent/logs/logs.h"
+#include "agent/logs/syslog_forward.h"
 #include "agent/prepare/confine.h"
 #include "agent/prepare/volume_identity.h"
 #include "agent/prepare/volumes.h"
@@ -286,11 +287,36 @@ static void log_trouble(void *ctx, const char *id, const char *why) {
 }
 
 static void last_sent(void *ctx, const char *id) {
-    actions_delete_files(ctx, id);
+    actions_flush_syslog_and_delete_files(ctx, id);
 }
 
 static const struct log_forward_ops forward_ops = {
     .may_write = may_write, .trouble = log_trouble, .last_sent = last_sent};
+
+static void on_syslog_flushed(void *ctx, const char *id) {
+    actions_delete_files(ctx, id);
+}
+
+static const struct syslog_forward_ops syslog_ops = {.may_write = may_write,
+                                                     .flushed = on_syslog_flushed};
+
+void requests_apply_syslog_setting(struct agent *a) {
+    const Orlop__SyslogServer *server = astore_syslog_server(a->core.store);
+    if (server && a->syslog && syslog_forward_set_server(a->syslog, server) == 0) return;
+    syslog_forward_close(steal_ptr(&a->syslog), true);
+    if (!server || !a->forwards) return; /* the latter: the agent is starting or exiting */
+
+    int r =
+        syslog_forward_new(a->core.loop, a->core.paths.state, server, &syslog_ops, a, &a->syslog);
+    if (r < 0) core_fatal("cannot start forwarding logs", r);
+    char name[SPEC_NAME_MAX];
+    void *value;
+    for (size_t i = 0; map_next(&a->core.rec.tasks, &i, NULL, &value);) {
+        const struct task *t = value;
+        if (t->st)
+            syslog_forward_follow(a->syslog, t->st->spec, spec_known_name(t->st->spec, name));
+    }
+}
 
 /* CRIU thaws the cgroup while it saves: what began now would write files that the memory does not know of. */
 static int check_not_saved(const struct agent *a, const struct task *t, struct err *err) {
@@ -493,6 +519,7 @@ int requests_new(struct agent *a) {
     if (r == 0) r = log_archive_new(&a->core, leader_conn, a, &a->log_archive);
     if (r == 0)
         r = log_forwards_new(a->core.loop, a->core.paths.state, &forward_ops, a, &a->forwards);
+    if (r == 0) requests_apply_syslog_setting(a);
     if (r == 0) r = execs_new(a->core.loop, a->klink, &execs_ops, a, &a->execs);
     if (r == 0) r = agent_images_new(a->core.loop, a->images, images_in_use, a, &a->image_requests);
     if (r == 0) r = recall_images(a);
@@ -514,6 +541,7 @@ void requests_close(struct agent *a) {
     logs_close(a->logs);
     log_archive_free(steal_ptr(&a->log_archive));
     log_forwards_close(a->forwards);
+    syslog_forward_close(steal_ptr(&a->syslog), false);
     agent_images_free(a->image_requests);
     a->image_requests = NULL;
     a->execs = NULL;

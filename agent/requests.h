@@ -13,4 +13,7 @@ void requests_close(struct agent *a);       /* call before closing a->klink and 
 void requests_open(struct agent *a, struct bus_stream *s, uint32_t method, const uint8_t *body,
                    size_t len);
 
+/* Starts, reconfigures or stops the forwarder for the cluster's syslog server, according to the stored setting. */
+void requests_apply_syslog_setting(struct agent *a);
+
 #endif

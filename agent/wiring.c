@@ -13,6 +13,7 @@
 #include "agent/prepare/cgroup_name.h"
 #include "agent/prepare/memory.h"
 #include "agent/prepare/microvm_task.h"
+#include "agent/requests.h"
 #include "agent/session/session.h"
 #include "agent/task/actions.h"
 #include "agent/task/live_update.h"
@@ -207,6 +208,7 @@ static void on_network_view_applied(void *ctx, uint64_t idx, bool whole) {
     struct agent *a = ctx;
     afirewall_rescan_if_mode_changed(a->firewall);
     live_update_all(a);
+    requests_apply_syslog_setting(a);
     if (a->port_forwards.billing) port_forwards_close_if_pausing(&a->port_forwards);
     if (whole) relink_widen_all(&a->core, a->view);
     if (aview_has_rechecked(a->view))

@@ -14,18 +14,20 @@ enum {
     PRIORITY_INFO = 6,
     APP_NAME_MAX = 48, /* RFC 5424 6 */
     MSGID_MAX = 32,
+    FIELD_MAX = 128, /* other header fields, and values of structured data */
+    FACILITY_DAEMON = 3,
     TIME_MAX = 48,
     SECOND_NS = 1000000000,
 };
 
 struct out {
     char *data;
-    size_t len;
+    size_t len, size;
 };
 
-/* There is room for every head: LOG_MESSAGE_MAX is more than the fields and the text together. */
+/* Each field and the text have a limit, and the buffers are larger than their sum. */
 static void put(struct out *o, const void *data, size_t len) {
-    ensure(len <= LOG_MESSAGE_MAX - o->len);
+    ensure(len <= o->size - o->len);
     memcpy(o->data + o->len, data, len);
     o->len += len;
 }
@@ -33,17 +35,21 @@ static void put(struct out *o, const void *data, size_t len) {
 printf_like(2, 3) static void print(struct out *o, const char *fmt, ...) {
     va_list args;
     va_start(args, fmt);
-    int n = vsnprintf(o->data + o->len, LOG_MESSAGE_MAX - o->len, fmt, args);
+    int n = vsnprintf(o->data + o->len, o->size - o->len, fmt, args);
     va_end(args);
-    ensure(n >= 0 && (size_t) n < LOG_MESSAGE_MAX - o->len);
+    ensure(n >= 0 && (size_t) n < o->size - o->len);
     o->len += (size_t) n;
 }
 
-size_t log_message_piece(const char *text, size_t len) {
-    if (len <= LOG_MESSAGE_TEXT_MAX) return len;
-    size_t n = LOG_MESSAGE_TEXT_MAX;
-    while (n > LOG_MESSAGE_TEXT_MAX - 4 && ((unsigned char) text[n] & 0xc0) == 0x80) n--;
+static size_t piece_within(const char *text, size_t len, size_t max) {
+    if (len <= max) return len;
+    size_t n = max;
+    while (n > max - 4 && ((unsigned char) text[n] & 0xc0) == 0x80) n--;
     return n;
+}
+
+size_t log_message_piece(const char *text, size_t len) {
+    return piece_within(text, len, LOG_MESSAGE_TEXT_MAX);
 }
 
 /* ---- syslog ---- */
@@ -95,6 +101,67 @@ static void syslog_message(const struct log_message_from *f, const struct log_me
     if (f->stream) put(o, "\n", 1);
 }
 
+/* ---- the cluster's syslog server ---- */
+
+/* A header field is printable ASCII without spaces, or "-" if it is empty. */
+static void put_header_field(struct out *o, const char *value, size_t max) {
+    if (!*value) value = "-";
+    for (size_t i = 0; value[i] && i < max; i++)
+        put(o, value[i] > ' ' && value[i] <= '~' ? &value[i] : "_", 1);
+    put(o, " ", 1);
+}
+
+/* RFC 5424 6.3.3 */
+static void put_parameter(struct out *o, const char *name, const char *value) {
+    const size_t len = piece_within(value, strlen(value), FIELD_MAX);
+    put(o, " ", 1);
+    put(o, name, strlen(name));
+    put(o, "=\"", 2);
+    for (size_t i = 0; i < len; i++) {
+        if (value[i] == '"' || value[i] == '\\' || value[i] == ']') put(o, "\\", 1);
+        put(o, &value[i], 1);
+    }
+    put(o, "\"", 1);
+}
+
+static void put_structured_header(struct out *o, const struct log_origin *from,
+                                  const struct log_message *m) {
+    char when[TIME_MAX];
+    print(o, "<%d>1 %s ", FACILITY_DAEMON * 8 + (m->error ? PRIORITY_ERROR : PRIORITY_INFO),
+          iso_time(m->time_unix_ns, 6, when));
+    put_header_field(o, from->node, FIELD_MAX);
+    put_header_field(o, from->container, APP_NAME_MAX);
+    put_header_field(o, from->task, FIELD_MAX);
+
+    /* Orlop has no enterprise number of its own. RFC 5612 reserves this one, so it collides with no vendor's. */
+    print(o, "%s [orlop@32473", m->error ? "stderr" : "stdout");
+    put_parameter(o, "app", from->app);
+    put_parameter(o, "service", from->service);
+    print(o, " revision=\"%llu\"", (unsigned long long) from->revision);
+    put_parameter(o, "container", from->container);
+    if (*from->tenant) put_parameter(o, "tenant", from->tenant);
+    put(o, "] ", 2);
+}
+
+void log_message_add_frames(const struct log_origin *from, const struct log_message *m,
+                            struct buf *out) {
+    char frame[LOG_FRAME_MAX];
+    struct out o = {.data = frame, .size = sizeof frame};
+    put_structured_header(&o, from, m);
+    const size_t header_len = o.len;
+
+    size_t at = 0;
+    do {
+        struct log_message piece = {.text = m->text + at};
+        piece.len = piece_within(piece.text, m->len - at, LOG_FRAME_TEXT_MAX);
+        o.len = header_len;
+        put_text(&o, &piece);
+        buf_printf(out, "%zu ", o.len);
+        buf_add(out, frame, o.len);
+        at += piece.len;
+    } while (at < m->len);
+}
+
 /* ---- the journal ---- */
 
 /* A value with a newline in it has its length before it. */
@@ -130,7 +197,7 @@ static void journal_message(const struct log_message_from *f, const struct log_m
 
 size_t log_message_make(const struct log_message_from *from, const struct log_message *m,
                         char out[static LOG_MESSAGE_MAX]) {
-    struct out o = {.data = out};
+    struct out o = {.data = out, .size = LOG_MESSAGE_MAX};
     if (from->journald)
         journal_message(from, m, &o);
     else

@@ -14,6 +14,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "proto/base/buf.h"
 #include "proto/model/logging.h"
 
 enum {
@@ -45,5 +46,24 @@ size_t log_message_piece(const char *text, size_t len);
 /* Returns the length of OUT. M's text must not exceed LOG_MESSAGE_TEXT_MAX bytes. */
 size_t log_message_make(const struct log_message_from *from, const struct log_message *m,
                         char out[static LOG_MESSAGE_MAX]);
+
+/* --- the cluster's syslog server: RFC 5424 with structured data, framed as in RFC 5425 ---
+ *   LENGTH <30>1 2026-12-18T16:43:14.123456Z NODE CONTAINER TASK stdout [orlop@32473 app="shop" ...] TEXT */
+
+enum {
+    /* rsyslog's default limit. It parses the rest of a longer frame as a new message, so a container could forge one. */
+    LOG_FRAME_MAX = 8096,
+    LOG_FRAME_TEXT_MAX = 6 * 1024,
+};
+
+struct log_origin {
+    const char *node, *container, *task;
+    const char *tenant, *app, *service; /* TENANT is "" outside tenants */
+    uint64_t revision;
+};
+
+/* Appends the frames of one line to OUT; a line longer than LOG_FRAME_TEXT_MAX takes several. M's text has no limit. */
+void log_message_add_frames(const struct log_origin *from, const struct log_message *m,
+                            struct buf *out);
 
 #endif

@@ -140,18 +140,22 @@ int log_socket_open(uv_loop_t *loop, const struct logging_address *to, unsigned 
 
 /* ---- connected ---- */
 
-/* What a server says is not for us; that it has gone is. */
-static int look_at_what_it_says(struct log_socket *s) {
-    char text[512];
-    ssize_t n = recv(s->fd, text, sizeof text, MSG_DONTWAIT);
+static int receive(struct log_socket *s) {
+    char data[4096];
+    ssize_t n = recv(s->fd, data, sizeof data, MSG_DONTWAIT);
     if (n == 0 && s->stream) return -EPIPE;
-    return n < 0 && errno != EAGAIN && errno != EINTR ? -errno : 0;
+    if (n < 0) return errno != EAGAIN && errno != EINTR ? -errno : 0;
+    if (s->ops->received) s->ops->received(s->ctx, data, (size_t) n);
+    return 0;
 }
 
 static void on_event(uv_poll_t *h, int status, int events) {
     struct log_socket *s = container_of(h, struct log_socket, poll);
-    int r = error_of(s);
-    if (r == 0 && (events & UV_READABLE)) r = look_at_what_it_says(s);
+    /* A TLS alert that precedes a reset explains it, so it is read first. */
+    int r = s->ops->received ? receive(s) : 0;
+    if (s->closed) return;
+    if (r == 0) r = error_of(s);
+    if (r == 0 && !s->ops->received && (events & UV_READABLE)) r = receive(s);
     if (r == 0 && status < 0) r = -ECONNRESET;
     if (r < 0) {
         broken(s, r);

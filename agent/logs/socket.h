@@ -15,6 +15,8 @@ struct log_socket_ops {
     void (*writable)(void *ctx); /* after connecting, or after -EAGAIN */
     void (*broken)(void *ctx,
                    const struct err *why); /* final callback; the owner must close the socket */
+    /* Optional; without it, data from the server is discarded. The owner may close the socket in it. */
+    void (*received)(void *ctx, const void *data, size_t len);
 };
 
 struct log_socket;

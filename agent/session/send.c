@@ -280,6 +280,7 @@ void session_send_heartbeat(struct asession *s) {
     h.proxy = s->ops->proxy ? s->ops->proxy(s->ctx) : NULL;
     h.volumes = s->ops->volumes ? s->ops->volumes(s->ctx) : NULL;
     h.memory = s->ops->memory ? s->ops->memory(s->ctx) : NULL;
+    h.syslog = s->ops->syslog ? s->ops->syslog(s->ctx) : NULL;
     if (s->ops->storage) s->ops->storage(s->ctx, &h);
     uint64_t serial = 0;
     h.images = s->ops->image_use ? s->ops->image_use(s->ctx, &serial) : NULL;

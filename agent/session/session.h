@@ -44,6 +44,8 @@ struct asession_ops {
     Orlop__VolumeReport *(*volumes)(void *ctx);
     /* May be NULL. As memory_watch_report. */
     Orlop__MemoryShortage *(*memory)(void *ctx);
+    /* May be NULL. As syslog_forward_report. */
+    Orlop__SyslogReport *(*syslog)(void *ctx);
     /* May be NULL. Sets the fields about garbage collection and a stalled disk, and updates the core's limits. */
     void (*storage)(void *ctx, Orlop__Heartbeat *h);
     /* May be NULL. As aroutes_status. */

@@ -197,6 +197,10 @@ const struct map *astore_peers(const struct astore *s) {
     return &s->t.peers;
 }
 
+const Orlop__SyslogServer *astore_syslog_server(const struct astore *s) {
+    return s->t.syslog ? s->t.syslog->message : NULL;
+}
+
 const struct map *astore_own_routes(const struct astore *s) {
     return &s->t.own_routes;
 }

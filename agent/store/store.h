@@ -36,10 +36,11 @@ const struct map *astore_tasks(const struct astore *s);
 const struct task_journal *astore_task_journal(const struct astore *s);
 const struct map *astore_networks(const struct astore *s);
 const struct map *astore_services(const struct astore *s);
-const struct map *astore_peers(const struct astore *s);         /* key: the node's name */
-const struct map *astore_facts(const struct astore *s);         /* key "app/service" */
-const struct map *astore_own_routes(const struct astore *s);    /* of ViewProxy, by host */
-const struct strv *astore_volumes_gone(const struct astore *s); /* volumes to remove */
+const struct map *astore_peers(const struct astore *s);                  /* key: the node's name */
+const struct map *astore_facts(const struct astore *s);                  /* key "app/service" */
+const struct map *astore_own_routes(const struct astore *s);             /* of ViewProxy, by host */
+const Orlop__SyslogServer *astore_syslog_server(const struct astore *s); /* NULL: none */
+const struct strv *astore_volumes_gone(const struct astore *s);          /* volumes to remove */
 
 /* Returns the unapplied changes to the view (changes.h). The caller resets them. */
 struct store_changes *astore_changes(struct astore *s);

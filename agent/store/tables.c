@@ -59,6 +59,7 @@ void store_tables_fini(struct store_tables *t) {
     clear_objects(&t->peers);
     clear_objects(&t->facts);
     clear_objects(&t->own_routes);
+    object_free(steal_ptr(&t->syslog));
     strv_fini(&t->volumes_gone);
     store_changes_fini(&t->changes);
 }
@@ -324,12 +325,22 @@ static int put_own_routes(struct store_tables *t, const Orlop__ViewProxy *proxy)
     return r;
 }
 
+static int put_syslog_server(struct store_tables *t, const Orlop__SyslogServer *server) {
+    object_free(steal_ptr(&t->syslog));
+    if (!server) return 0;
+    if (!(t->syslog = mem_zalloc(sizeof *t->syslog))) return -ENOMEM;
+    arena_init(&t->syslog->arena, NO_BUDGET);
+    t->syslog->message = arena_copy(&t->syslog->arena, &server->base);
+    return t->syslog->message ? 0 : -ENOMEM;
+}
+
 static int put_view(struct store_tables *t, const Orlop__Wanted *w) {
     char key[KEY_MAX];
     put_pools(t, w->pools);
     astore_proxy_from_pb(&t->info.proxy, w->proxy);
     int r = put_peers(t, w);
     if (r == 0) r = put_own_routes(t, w->proxy);
+    if (r == 0) r = put_syslog_server(t, w->syslog);
     if (w->n_networks_gone) store_changes_whole(&t->changes);
     for (size_t i = 0; i < w->n_networks_gone; i++)
         drop_object(&t->networks, service_key(w->networks_gone[i], key));
@@ -542,6 +553,7 @@ static int dump_view(const struct store_tables *t, struct buf *b) {
     auto_free void **own_routes = messages(&t->own_routes, &proxy.m.n_own_routes);
     if (!own_routes) return -ENOMEM;
     proxy.m.own_routes = (Orlop__ViewRouteName **) own_routes;
+    w.syslog = t->syslog ? t->syslog->message : NULL;
     w.facts = (Orlop__ViewFact **) facts;
     w.n_volumes_gone = t->volumes_gone.n;
     w.volumes_gone = t->volumes_gone.v;

@@ -13,7 +13,8 @@
 struct store_tables {
     struct astore_info info;
     struct map tasks, networks, services, peers, facts;
-    struct map own_routes; /* ViewRouteName by host */
+    struct map own_routes;        /* ViewRouteName by host */
+    struct astore_object *syslog; /* SyslogServer; NULL: none */
     struct strv volumes_gone;
     struct store_changes changes;
     struct task_journal task_journal;

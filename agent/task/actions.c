@@ -13,6 +13,7 @@
 #include "agent/images/images.h"
 #include "agent/logs/forward.h"
 #include "agent/logs/logs.h"
+#include "agent/logs/syslog_forward.h"
 #include "agent/network/conntrack.h"
 #include "agent/network/listen_check.h"
 #include "agent/network/ports.h"
@@ -632,6 +633,8 @@ void actions_forward_log(struct agent *a, struct task *t) {
     if (!t->st) return; /* a stray, or it is being deleted */
     log_forward_update(a->forwards, &t->parts.forward, t->st->spec,
                        spec_known_name(t->st->spec, name));
+    if (a->syslog)
+        syslog_forward_follow(a->syslog, t->st->spec, spec_known_name(t->st->spec, name));
 }
 
 /* Nothing new comes to T by the view: that is applied in which it was to leave. A newer one may be on its way. */

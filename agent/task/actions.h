@@ -34,4 +34,7 @@ void actions__watch_sockets(struct task *t);
 void actions__clean(struct agent *a, struct task *t, uint32_t attempt);
 void actions__delete(struct agent *a, struct task *t);
 
+/* Calls actions_delete_files once the cluster's syslog server, if there is one, has the task's log. */
+void actions_flush_syslog_and_delete_files(struct agent *a, const char *task);
+
 #endif

@@ -11,11 +11,13 @@
 #include "agent/health/hooks.h"
 #include "agent/logs/archive.h"
 #include "agent/logs/forward.h"
+#include "agent/logs/syslog_forward.h"
 #include "agent/network/listen_check.h"
 #include "agent/network/view.h"
 #include "agent/prepare/cgroup_name.h"
 #include "agent/prepare/cleanup.h"
 #include "agent/prepare/prepared.h"
+#include "agent/prepare/spec.h"
 #include "agent/prepare/volume_identity.h"
 #include "agent/prepare/volumes.h"
 #include "agent/task/actions.h"
@@ -263,6 +265,13 @@ void actions_delete_files(struct agent *a, const char *task) {
     core_queue_job(&a->core, CORE_REMOVALS, st ? st->spec->app : "", delete_run, delete_done, j);
 }
 
+void actions_flush_syslog_and_delete_files(struct agent *a, const char *task) {
+    char name[SPEC_NAME_MAX];
+    const struct astore_task *st = a->syslog ? astore_task(a->core.store, task) : NULL;
+    if (!st || !syslog_forward_flush(a->syslog, st->spec, spec_known_name(st->spec, name)))
+        actions_delete_files(a, task);
+}
+
 void actions_release(struct task *t) {
     health_unwatch(t);
     mem_free(steal_ptr(&t->parts.probes));
@@ -278,7 +287,7 @@ void actions_release(struct task *t) {
 
 void actions__delete(struct agent *a, struct task *t) {
     actions_release(t);
-    if (!log_forward_flush(t->parts.forward)) actions_delete_files(a, t->id);
+    if (!log_forward_flush(t->parts.forward)) actions_flush_syslog_and_delete_files(a, t->id);
 }
 
 /* ---- volumes of removed apps ---- */

@@ -10,6 +10,7 @@
 #include "proto/base/str.h"
 
 enum { FACILITY_DAEMON = 3, FACILITY_MAX = 23 };
+enum { SYSLOG_PORT = 514, SYSLOG_TLS_PORT = 6514 };
 
 bool logging_sends(const char *driver) {
     return str_eq(driver, "syslog") || str_eq(driver, "journald");
@@ -28,7 +29,7 @@ static int unix_address(const char *path, struct logging_address *ret, struct er
 }
 
 /* "host", "host:port", "[v6]", "[v6]:port". */
-static int host_and_port(const char *s, struct logging_address *ret) {
+static int host_and_port(const char *s, uint32_t port, struct logging_address *ret) {
     bool v6 = *s == '[';
     const char *host = s + v6;
     size_t n =
@@ -37,12 +38,18 @@ static int host_and_port(const char *s, struct logging_address *ret) {
     if (n == 0 || n >= sizeof ret->host) return -EINVAL;
     const char *rest = host + n;
     if (v6 && *rest++ != ']') return -EINVAL;
-    uint32_t port = 514;
     if (*rest && (*rest != ':' || str_to_u32(rest + 1, 65535, &port) < 0 || !port)) return -EINVAL;
     memcpy(ret->host, host, n);
     ret->host[n] = 0;
     snprintf(ret->port, sizeof ret->port, "%u", port % 100000);
     return 0;
+}
+
+int logging_tls_address(const char *s, struct logging_address *ret, struct err *err) {
+    *ret = (struct logging_address){.transport = LOGGING_TCP};
+    if (host_and_port(s, SYSLOG_TLS_PORT, ret) == 0) return 0;
+    return err_say(err, -EINVAL,
+                   "invalid syslog address \"%.120s\": use HOST, HOST:PORT or [IPV6]:PORT", s);
 }
 
 int logging_address(const char *s, struct logging_address *ret, struct err *err) {
@@ -63,7 +70,7 @@ int logging_address(const char *s, struct logging_address *ret, struct err *err)
         const char *rest = s + strlen(known[i].scheme);
         ret->transport = known[i].transport;
         if (ret->transport == LOGGING_UNIX) return unix_address(rest, ret, err);
-        if (host_and_port(rest, ret) == 0) return 0;
+        if (host_and_port(rest, SYSLOG_PORT, ret) == 0) return 0;
         return err_say(err, -EINVAL, "\"%.120s\" is not a valid host[:port]", rest);
     }
     return err_say(

@@ -45,6 +45,8 @@ bool logging_sends(const char *driver);
 /* "tcp://host[:port]", "udp://...", "unix:///path", "unixgram:///path"; "" = the node's
  * /dev/log. */
 must_use int logging_address(const char *s, struct logging_address *ret, struct err *err);
+/* The cluster's syslog server: "host" or "host:port", with IPv6 addresses in brackets. The default port is 6514. */
+must_use int logging_tls_address(const char *s, struct logging_address *ret, struct err *err);
 /* "daemon" or 0 to 23; "" = daemon. Returns the number. */
 must_use int logging_facility(const char *s, struct err *err);
 /* enum logging_format; "" = LOGGING_LOCAL. */

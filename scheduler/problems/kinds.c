@@ -134,4 +134,7 @@ const struct problem_def problem_defs[PROBLEM__KINDS] = {
         {"source.rejected", PROBLEM_WARNING,
          "read `orlop source logs APP` and push a fix, or retry with `orlop "
          "source sync --redeploy APP`"},
+    [PROBLEM_SYSLOG_FAILING] =
+        {"node.syslog_failing", PROBLEM_WARNING,
+         "check the syslog server and its certificates; see `orlop syslog status`"},
 };

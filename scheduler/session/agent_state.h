@@ -57,6 +57,13 @@ struct agents_proxy {
     char fault[ERR_TEXT_MAX];
 };
 
+/* The SyslogReport from the last heartbeat. */
+struct agents_syslog {
+    bool reported, dropped_more;
+    uint64_t sent_lines, dropped_lines;
+    char error[ERR_TEXT_MAX];
+};
+
 /* A PathFault from the last heartbeat. */
 struct agents_path_fault {
     uint32_t number, bytes;
@@ -103,6 +110,7 @@ struct agent {
     struct agents_path_fault path_faults[NODE_PATH_FAULTS_MAX];
     size_t n_path_faults;
     struct agents_proxy proxy;
+    struct agents_syslog syslog;
     struct ratelimit shares[AGENTS_SHARE__COUNT]; /* its rate limits */
     struct map crowded; /* tenants reported at their connection limit since crowded_ms */
     int64_t crowded_ms;

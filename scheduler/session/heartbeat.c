@@ -104,6 +104,16 @@ static void record_proxy_status(struct agents_proxy *p, const Orlop__ProxyStatus
     str_make_printable(p->fault, "");
 }
 
+static void record_syslog_report(struct agents_syslog *to, const Orlop__SyslogReport *m) {
+    to->reported = m != NULL;
+    if (!m) return;
+    to->sent_lines = m->sent_lines;
+    to->dropped_lines = m->dropped_lines;
+    to->dropped_more = m->dropped_more;
+    snprintf(to->error, sizeof to->error, "%s", m->error);
+    str_make_printable(to->error, "");
+}
+
 /* Only existing tenants are recorded, which bounds the map. An allocation failure omits an
  * entry. */
 static void record_tenant_image_usage(const struct state *s, struct agent *g,
@@ -242,6 +252,7 @@ void session_heartbeat(struct session *s, const Orlop__Heartbeat *h) {
     path_faults_record(g, h);
     record_clock_skew_and_cert_expiry(g, h);
     record_proxy_status(&g->proxy, h->proxy);
+    record_syslog_report(&g->syslog, h->syslog);
     record_limit_usage(g, h);
     record_ipv4_only_ports(&s->agents->sched->state, g, h);
     report_connection_limits(s, h);

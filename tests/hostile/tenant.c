@@ -340,6 +340,8 @@ static const struct row {
     ROW_OF(SOURCE_METHOD, SOURCE_PROMOTE, source_promote_request),
     ROW_OF(SOURCE_METHOD, SOURCE_PROMOTE_PLAN, source_promote_request),
     ROW_OF(SOURCE_METHOD, SOURCE_HOOK, source_hook_request),
+    ROW_OF(SYSLOG_METHOD, SYSLOG_SET, syslog_set_request),
+    ROW_OF(SYSLOG_METHOD, SYSLOG_STATUS, empty),
     ROW_OF(TEAM_METHOD, USER_LIST, empty),
     ROW_OF(TEAM_METHOD, USER_REVOKE, user_revoke_request),
     ROW_OF(TEAM_METHOD, SILENCE_ADD, silence_add_request),

@@ -13,6 +13,7 @@
 #include "agent/images/images.h"
 #include "agent/logs/forward.h"
 #include "agent/logs/logs.h"
+#include "agent/logs/syslog_forward.h"
 #include "agent/network/conntrack.h"
 #include "agent/network/firewall.h"
 #include "agent/network/listen_check.h"
@@ -697,6 +698,16 @@ void log_forward_update(struct log_forwards *l, struct log_forward **member,
 
 bool log_forward_flush(struct log_forward *f) {
     (void) f;
+    return false;
+}
+
+void syslog_forward_follow(struct syslog_forward *f, const Orlop__TaskSpec *task,
+                           const char *name) {
+    (void) f, (void) task, (void) name;
+}
+
+bool syslog_forward_flush(struct syslog_forward *f, const Orlop__TaskSpec *task, const char *name) {
+    (void) f, (void) task, (void) name;
     return false;
 }
 

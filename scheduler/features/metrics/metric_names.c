@@ -50,6 +50,17 @@ static const struct exposition_column of_webhooks[] = {
     {"orlop_webhook_waiting", "gauge", "Events in the queue.", .at = M_WAITING},
     {0}};
 
+static const struct exposition_column of_syslog[] = {
+    {"orlop_syslog_sending", "gauge", "1 if the node can send to the syslog server.",
+     .at = M_SYSLOG_SENDING},
+    {"orlop_syslog_sent_lines_total", "counter", "Log lines delivered to the syslog server.",
+     .at = M_SYSLOG_SENT},
+    {"orlop_syslog_dropped_lines_total", "counter", "Log lines deleted before they were sent.",
+     .at = M_SYSLOG_DROPPED},
+    {"orlop_syslog_dropped_uncounted", "gauge",
+     "1 if further lines were deleted before they were counted.", .at = M_SYSLOG_DROPPED_MORE},
+    {0}};
+
 static const struct exposition_column of_backups[] = {
     {"orlop_backup_last_success_timestamp_seconds", "gauge",
      "When the last complete backup started; 0 if there is none.", .at = 0},
@@ -241,6 +252,7 @@ const struct exposition_table metric_tables[METRICS__TABLES] = {
     [METRICS_OF_SEVERITIES] = {.columns = of_severities, .n_values = 1},
     [METRICS_OF_PROBLEMS] = {.columns = of_problems, .n_values = 1},
     [METRICS_OF_NODES] = {.columns = of_nodes, .n_values = M__NODE},
+    [METRICS_OF_SYSLOG] = {.columns = of_syslog, .n_values = M__SYSLOG},
     [METRICS_OF_SERVICES] = {.columns = of_services, .n_values = M__SERVICE},
     [METRICS_OF_ROUTES] = {.columns = of_routes, .n_values = 1},
     [METRICS_OF_REQUESTS] = {.columns = of_requests, .n_values = M__REQUESTS},

@@ -20,6 +20,7 @@
 #include "scheduler/features/snapshots/snap_health.h"
 #include "scheduler/features/snapshots/state/snaps.h"
 #include "scheduler/features/standby/health.h"
+#include "scheduler/features/syslog/reports.h"
 #include "scheduler/features/traffic/api.h"
 #include "scheduler/features/webhooks/notifier.h"
 #include "scheduler/problems/problems.h"
@@ -129,6 +130,16 @@ static void add_node(struct gather *g, const struct node *n) {
     v[M_HOLDS] = (int64_t) n->n_tasks;
     v[M_CPU_RESERVED] = (int64_t) (n->cpu_reserved_millis * 1000);
     v[M_MEMORY_RESERVED] = (int64_t) n->memory_reserved_bytes;
+}
+
+static void add_syslog(struct gather *g, const struct node *n) {
+    const struct agents_syslog *report = syslog_report_of(g->sched, n);
+    int64_t *v = report ? ADD_ROW(g, METRICS_OF_SYSLOG, "node", n->name) : NULL;
+    if (!v) return;
+    v[M_SYSLOG_SENDING] = !*report->error;
+    v[M_SYSLOG_SENT] = (int64_t) report->sent_lines;
+    v[M_SYSLOG_DROPPED] = (int64_t) report->dropped_lines;
+    v[M_SYSLOG_DROPPED_MORE] = report->dropped_more;
 }
 
 static size_t task_state_column(const struct task *t) {
@@ -371,6 +382,7 @@ static void collect_requested_metrics(struct gather *g, const Orlop__MetricsRequ
     if (*q->node && (value = state_node(&s->state, q->node))) collect_node(g, value);
     for (size_t i = 0; !*q->node && map_next(&s->state.nodes, &i, NULL, &value);) {
         if (unfiltered) add_node(g, value);
+        if (unfiltered) add_syslog(g, value);
         if (!q->cluster) collect_node(g, value);
     }
 }

@@ -7,6 +7,7 @@ orlop_unit_test(test_log_retention SOURCES test_log_retention.c LIBS orlop_agent
 orlop_unit_test(test_log_search SOURCES test_log_search.c LIBS orlop_agent_streams orlop_keeper_core)
 orlop_unit_test(test_dns_handover SOURCES test_dns_handover.c LIBS orlop_agent_dns)
 orlop_unit_test(test_log_message SOURCES test_log_message.c LIBS orlop_agent_forward)
+orlop_unit_test(test_counted_reader SOURCES test_counted_reader.c LIBS orlop_agent_forward orlop_keeper_core)
 orlop_unit_test(test_log_forward SOURCES test_log_forward.c LIBS orlop_agent_forward orlop_keeper_core)
 orlop_unit_test(test_agent_cdi SOURCES test_cdi.c LIBS orlop_agent_cdi)
 orlop_unit_test(test_agent_quota SOURCES test_quota.c LIBS orlop_agent)

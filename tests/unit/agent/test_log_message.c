@@ -150,6 +150,49 @@ static void test_the_longest_of_everything_has_room(void **state) {
     }
 }
 
+static void test_a_frame_has_its_length_and_escaped_fields(void **state) {
+    (void) state;
+    const struct log_origin origin = {.node = "",
+                                      .container = "a b",
+                                      .task = "1.2.3",
+                                      .tenant = "acme",
+                                      .app = "shop",
+                                      .service = "\"]\\",
+                                      .revision = 7};
+    const struct log_message m = {.error = true, .time_unix_ns = WHEN, .text = "x\0y", .len = 3};
+    struct buf frames;
+    buf_init(&frames, 1 << 20);
+    log_message_add_frames(&origin, &m, &frames);
+    char *message;
+    const size_t len = strtoul(buf_str(&frames), &message, 10);
+    assert_string_equal(
+        message, " <27>1 2024-02-05T06:07:08.123456Z - a_b 1.2.3 stderr [orlop@32473 app=\"shop\" "
+                 "service=\"\\\"\\]\\\\\" revision=\"7\" container=\"a b\" tenant=\"acme\"] x y");
+    assert_int_equal(len, strlen(message + 1));
+    buf_fini(&frames);
+}
+
+static void test_no_frame_exceeds_the_limit_of_rsyslog(void **state) {
+    (void) state;
+    static char name[600], text[3 * LOG_FRAME_TEXT_MAX + 1];
+    memset(name, ']', sizeof name - 1);
+    memset(text, '#', sizeof text);
+    const struct log_origin origin = {name, name, name, name, name, name, UINT64_MAX};
+    struct buf frames;
+    buf_init(&frames, 1 << 20);
+    log_message_add_frames(&origin, &(struct log_message){.text = text, .len = sizeof text},
+                           &frames);
+    size_t n_frames = 0, text_bytes = 0;
+    for (char *at = frames.data; at < frames.data + frames.len; n_frames++) {
+        size_t len = strtoul(at, &at, 10);
+        assert_in_range(len, 1, LOG_FRAME_MAX);
+        for (at++; len; len--) text_bytes += *at++ == '#';
+    }
+    assert_int_equal(n_frames, 4);
+    assert_int_equal(text_bytes, sizeof text);
+    buf_fini(&frames);
+}
+
 int main(void) {
     setenv("TZ", "UTC", 1);
     tzset();
@@ -163,6 +206,8 @@ int main(void) {
         cmocka_unit_test(test_the_journal_gets_fields),
         cmocka_unit_test(test_a_value_with_a_newline_has_its_length_before_it),
         cmocka_unit_test(test_the_longest_of_everything_has_room),
+        cmocka_unit_test(test_a_frame_has_its_length_and_escaped_fields),
+        cmocka_unit_test(test_no_frame_exceeds_the_limit_of_rsyslog),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
