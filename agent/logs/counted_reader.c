@@ -61,8 +61,8 @@ static void stop_counter(struct counted_reader *c) {
     list_each_safe (it, &c->counts) remove_count(c, list_entry(it, struct file_count, link), false);
 }
 
-/* Call after each move of the reader. If it has skipped files, their lines are dropped. */
-static void track_reader(struct counted_reader *c) {
+/* Call after each move of the reader. Returns true if it has skipped files; their lines are dropped. */
+static bool track_reader(struct counted_reader *c) {
     const bool skipped = has_missed_lines(c, c->reader);
     const uint32_t previous = c->file;
     c->file = current_file(c->reader);
@@ -74,10 +74,11 @@ static void track_reader(struct counted_reader *c) {
     }
 
     const bool counter_is_ahead = c->counter && c->counter_file >= c->file;
-    if (counter_is_ahead) return;
+    if (counter_is_ahead) return skipped;
     if (skipped && c->counter_file > previous) c->drops->lines += c->counter_lines;
     c->drops->more |= skipped;
     stop_counter(c);
+    return skipped;
 }
 
 /* Call after each move of the counter. Stores the count of a file that it has finished. */
@@ -141,9 +142,13 @@ bool counted_reader_count_ahead(struct counted_reader *c) {
 int counted_reader_next(struct counted_reader *c, bool flush, uint64_t *steps, struct log_line *ret,
                         struct err *err) {
     int r = log_reader_next_within(c->reader, flush, steps, ret, err);
-    track_reader(c);
+    const bool skipped = track_reader(c);
     if (r == 0) stop_counter(c);
-    return r;
+    if (r != 1 || !skipped) return r;
+
+    /* The first line after a gap may have lost its start, and must not pass for a whole one. */
+    c->drops->lines++;
+    return -EAGAIN;
 }
 
 int counted_reader_open(const char *dir, const struct log_place *from, int64_t since_unix_ns,

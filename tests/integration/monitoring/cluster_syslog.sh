@@ -225,12 +225,20 @@ case_outage() {
     wait_until 60 has_no_problem || fail "the problem stays: $(orlop1 status)"
 }
 
-case_removal() {
-    server_start
+# An outage does not prevent a removal. The last lines are queued or counted as dropped.
+case_removal_during_outage() {
+    server_stop
+    expect_code 0 orlop1 syslog disable
     set_server
+    state_is m1 failing
+    local part
+    for part in {10..15}; do write noisy "$(numbers removed "${part}00000" "${part}19999")"; done
     expect_code 0 orlop1 down
-    arrives 'shop-web-1 .* last words$'
-    wait_until 60 prints_nothing ls "$test_dir/1/state/tasks" || fail "tasks remain"
+    for part in 1 2; do wait_until 60 prints_nothing ls "$test_dir/$part/state/tasks" || fail "tasks remain on m$part"; done
+    kill -KILL "$(as 1 holder scheduler)"
+    server_start
+    arrives 'shop-worker-1 .* last words$'
+    eventually '^120002$' status_of m1 '.sent_lines + .dropped_lines'
     expect_code 0 orlop1 syslog disable
     wait_until 60 prints_nothing ss -Htn state established 'sport = :6514' || fail "a connection remains"
 }

@@ -6,6 +6,7 @@
 #include <stdint.h>
 
 #include <cmocka.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>
 #include <stdio.h>
@@ -74,7 +75,13 @@ static void open_reader(int64_t since) {
 static void read_lines(uint64_t max) {
     struct log_line line;
     uint64_t steps = UINT64_MAX;
-    for (; max && counted_reader_next(t.reader, false, &steps, &line, &t.err) == 1; max--) t.read++;
+    for (int r; max && (r = counted_reader_next(t.reader, false, &steps, &line, &t.err)) != 0;) {
+        if (r == -EAGAIN) continue;
+        assert_int_equal(r, 1);
+        assert_memory_equal(line.text, "a line", 6);
+        t.read++;
+        max--;
+    }
 }
 
 static void count_ahead(void) {
@@ -94,6 +101,25 @@ static void test_drops_are_counted_exactly_at_any_reading_speed(void **state) {
     read_lines(UINT64_MAX);
     assert_true(t.drops.lines > 0);
     assert_false(t.drops.more);
+    assert_int_equal(t.read + t.drops.lines, t.written);
+}
+
+/* A buffered writer never ends a write at a newline, so every log file starts within a line. */
+static void test_a_line_that_lost_its_start_is_dropped(void **state) {
+    (void) state;
+    static char block[4096];
+    memset(block, '.', sizeof block);
+    memcpy(block + 100, "\na line", 7);
+    assert_int_equal(write(t.pipe[1], "a line", 6), 6);
+    open_reader(0);
+    for (; t.written < 600; t.written++) {
+        assert_int_equal(write(t.pipe[1], block, sizeof block), sizeof block);
+        while (log_writer_move(&t.sink, t.pipe[0], LOG_STDOUT, 65536, 1) > 0) continue;
+        if (t.written == 1) read_lines(1);
+        count_ahead();
+    }
+    read_lines(UINT64_MAX);
+    assert_true(t.drops.lines > 0);
     assert_int_equal(t.read + t.drops.lines, t.written);
 }
 
@@ -144,6 +170,7 @@ static void test_files_deleted_before_the_start_time_are_no_loss(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         TEST(test_drops_are_counted_exactly_at_any_reading_speed),
+        TEST(test_a_line_that_lost_its_start_is_dropped),
         TEST(test_drops_show_before_the_reader_resumes),
         TEST(test_files_that_the_counter_missed_are_flagged),
         TEST(test_files_deleted_before_the_open_are_flagged),
