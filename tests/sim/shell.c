@@ -28,6 +28,7 @@
 #include "agent/prepare/orphans.h"
 #include "agent/prepare/volume_identity.h"
 #include "agent/prepare/volumes.h"
+#include "agent/requests.h"
 #include "agent/session/session.h"
 #include "agent/snapshot/dirs.h"
 #include "agent/snapshot/memory.h"
@@ -699,6 +700,10 @@ void log_forward_update(struct log_forwards *l, struct log_forward **member,
 bool log_forward_flush(struct log_forward *f) {
     (void) f;
     return false;
+}
+
+void requests_apply_syslog_setting(struct agent *a) {
+    (void) a;
 }
 
 void syslog_forward_follow(struct syslog_forward *f, const Orlop__TaskSpec *task,

@@ -27,7 +27,9 @@ static const ProtobufCEnumDescriptor *const enums[] = {
     &orlop__history_method__descriptor,  &orlop__data_method__descriptor,
     &orlop__programs_method__descriptor, &orlop__sandbox_method__descriptor,
     &orlop__usage_method__descriptor,    &orlop__source_method__descriptor,
-    &orlop__team_method__descriptor,     &orlop__variable_method__descriptor};
+    &orlop__team_method__descriptor,     &orlop__variable_method__descriptor,
+    &orlop__preview_method__descriptor,  &orlop__sso_method__descriptor,
+    &orlop__syslog_method__descriptor};
 
 static const char *name_of(const struct method *m) {
     for (size_t i = 0; m->number && i < array_len(enums); i++) {
