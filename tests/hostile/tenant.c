@@ -19,6 +19,7 @@
 #include "http.pb-c.h"
 #include "images.pb-c.h"
 #include "metrics.pb-c.h"
+#include "preview.pb-c.h"
 #include "problems.pb-c.h"
 #include "proto/base/mem.h"
 #include "rpc.pb-c.h"
@@ -330,6 +331,10 @@ static const struct row {
     ROW_OF(VARIABLE_METHOD, VARIABLE_CHANGE, variable_change_request),
     ROW_OF(VARIABLE_METHOD, VARIABLE_LIST, variable_request),
     ROW_OF(VARIABLE_METHOD, VARIABLE_VALUES, variable_request),
+    ROW_OF(PREVIEW_METHOD, PREVIEW_CONFIGURE, preview_configure_request),
+    ROW_OF(PREVIEW_METHOD, PREVIEW_OPEN, preview_request),
+    ROW_OF(PREVIEW_METHOD, PREVIEW_CLOSE, preview_request),
+    ROW_OF(PREVIEW_METHOD, PREVIEW_LIST, preview_list_request),
     ROW_OF(SOURCE_METHOD, SOURCE_ADD, source_add_request),
     ROW_OF(SOURCE_METHOD, SOURCE_CHANGE, source_change_request),
     ROW_OF(SOURCE_METHOD, SOURCE_LIST, source_list_request),

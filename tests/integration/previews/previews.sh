@@ -148,12 +148,15 @@ case_secrets_and_host_paths_must_be_shared() {
 
 case_a_deployer_has_the_originals_rights() {
     sed 's|"./files:/files", ||' compose.yaml >remote.yaml
-    expect_code 0 orlop context create ci --host 127.0.0.1 --token "$(orlop token create --user ci --app shop-a --build --base-image busybox 2>/dev/null)"
-    V=3 expect_code 0 orlop --context ci -p shop-a -f remote.yaml up
+    expect_code 0 orlop context create ci --host 127.0.0.1 --token "$(orlop token create --user ci --app shop --build --base-image busybox 2>/dev/null)"
+    V=3 expect_output 0 "^http://shop-ci.pre.test$" orlop --context ci -f remote.yaml preview up ci
+    eventually '^original$' get shop-ci.pre.test rows
+    expect_code 0 orlop --context ci -p shop preview rm ci
+    expect_output 7 "deploy token" orlop --context ci preview enable shop --domain other.test
     with "cap_add: [SYS_TIME]"
-    expect_output 7 "only an administrator" orlop --context ci -p shop-a -f remote.yaml -f more.yaml up
+    expect_output 7 "only an administrator" orlop --context ci -f remote.yaml -f more.yaml preview up a
     with "ports: ['2222:80']"
-    expect_output 7 "only an administrator" orlop --context ci -p shop-a -f remote.yaml -f more.yaml up
+    expect_output 7 "only an administrator" orlop --context ci -f remote.yaml -f more.yaml preview up a
 }
 
 case_a_closed_preview_leaves_nothing() {
@@ -162,7 +165,7 @@ case_a_closed_preview_leaves_nothing() {
     before=$(orlop image ls --format json | jq -c 'map([.digest, .names]) | sort')
     mkdir image && printf 'FROM busybox\nRUN touch /built\n' >image/Dockerfile
     with "image: !reset null, build: image, volumes: ['old:/old']" "volumes: {old: }"
-    expect_code 0 orlop --context ci -p shop-a -f remote.yaml -f more.yaml up --build
+    expect_code 0 orlop --context ci -f remote.yaml -f more.yaml preview up a
     with "image: !reset null, build: image"
     expect_code 0 orlop "${more[@]}" preview up a
     expect_code 0 orlop -p shop-a snapshot create
@@ -210,6 +213,43 @@ case_an_app_without_data_or_routes() {
     expect_code 0 orlop -f tool.yaml up -d
     expect_code 0 orlop preview enable tool --domain pre.test
     expect_output 0 "has no route" orlop -f tool.yaml preview up a
+}
+
+case_migrations_canaries_and_a_failed_first_deployment() {
+    cat >stack.yaml <<'YAML'
+name: stack
+x-base: &base {image: busybox, stop_signal: SIGKILL, deploy: {update_config: {monitor: 1ms}}}
+services:
+  db:
+    <<: *base
+    command: [httpd, -f, -h, /data]
+    volumes: ["data:/data"]
+    healthcheck: {test: [CMD, touch, /data/rows], interval: 100ms}
+  migrate:
+    <<: *base
+    command: [sh, -c, "wget -q -O- db/rows && exit ${CODE:-0}"]
+    depends_on: {db: {condition: service_healthy}}
+  web:
+    <<: *base
+    command: [httpd, -f, -h, /slot]
+    expose: [80]
+    volumes: ["slot:/slot"]
+    deploy: {replicas: 2, update_config: {monitor: 1ms}}
+    depends_on: {migrate: {condition: service_completed_successfully}}
+    x-orlop: {route: "http://stack.test", canary: {share: 10%, duration: 1h}}
+volumes: {data: , slot: {name: "slot{{.Task.Slot}}"}}
+YAML
+    expect_code 0 orlop -f stack.yaml up
+    expect_code 0 orlop -p stack exec -T --index 2 web sh -c 'echo second >/slot/rows' </dev/null
+    expect_code 0 orlop preview enable stack --domain pre.test
+    CODE=1 expect_output 6 migrate orlop -f stack.yaml preview up a
+    expect_output 0 "^http://stack-a.pre.test$" orlop -f stack.yaml preview up a --wait-timeout 120
+    expect_output 0 '^second$' orlop -p stack-a exec -T --index 2 web cat /slot/rows </dev/null
+    sed -i 's|-h, /slot]|-h, /slot, -v]|' stack.yaml
+    expect_code 0 orlop -f stack.yaml preview up a --wait-timeout 120
+    expect_absent "canary releases" stack-a orlop canary ls
+    expect_code 0 orlop -p stack preview rm a
+    expect_nothing_left stack-a
 }
 
 run_cases "$@"

@@ -240,6 +240,9 @@ int preview_rewrite_app(const struct state *s, Orlop__App *app, const struct str
     e = rewrite_routes(&o, app, only->n > 0, a, why);
     if (e < 0) return e;
 
+    /* A preview has too few requests for a verdict, and its user waits for the new code. */
+    for (size_t i = 0; i < app->n_services; i++) app->services[i]->canary = NULL;
+
     drop_unused_secrets(app);
     return check_sharing(&o, app, why);
 }
