@@ -314,12 +314,16 @@ static int check_tenant_has_no_sandboxes(const struct state *s, const char *tena
     const struct tenant_sandboxes *own = sandbox_index_of_tenant(s, tenant);
     if (own->ordered.n)
         return state_tenant_in_use(why, tenant, "sandboxes", "sandbox rm", own->ordered.v[0]->id);
-    const char *id = sandbox_first_template_of_tenant(s, tenant);
-    const Orlop__SandboxTemplate *t = id ? map_get(&s->sandbox_templates, id) : NULL;
-    if (!t) return 0;
-    const bool is_listed = s->rules >= RULES_SANDBOX_RECIPES && *t->name && !t->incomplete;
-    return state_tenant_in_use(why, tenant, "sandbox templates", "sandbox template rm",
-                               is_listed ? t->name : id);
+
+    const Orlop__SandboxTemplate *t;
+    const bool has_builds = s->rules >= RULES_SANDBOX_RECIPES;
+    for (size_t i = 0; (t = rows_next(&s->sandbox_templates, &i));) {
+        /* A build that runs has a sandbox. One that has failed or never started goes with its tenant. */
+        if (!str_eq(t->tenant, tenant) || (has_builds && t->incomplete)) continue;
+        return state_tenant_in_use(why, tenant, "sandbox templates", "sandbox template rm",
+                                   has_builds && *t->name && !t->expires_unix_ms ? t->name : t->id);
+    }
+    return 0;
 }
 
 static void remove_leftovers_of_tenant(struct state *s, const char *tenant) {

@@ -236,13 +236,9 @@ const char *sandbox_backup_name(const char *tenant, char buf[static TENANT_FULL_
     return tenant_full(tenant, "Sandboxes", buf);
 }
 
-bool sandbox_template_has_failed(const struct state *s, const Orlop__SandboxTemplate *t) {
-    return s->rules >= RULES_SANDBOX_RECIPES && t->incomplete && *t->error;
-}
-
 const char *sandbox_first_template_of_tenant(const struct state *s, const char *tenant) {
     const Orlop__SandboxTemplate *t;
     for (size_t i = 0; (t = rows_next(&s->sandbox_templates, &i));)
-        if (str_eq(t->tenant, tenant) && !sandbox_template_has_failed(s, t)) return t->id;
+        if (str_eq(t->tenant, tenant)) return t->id;
     return NULL;
 }

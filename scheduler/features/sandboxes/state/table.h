@@ -85,7 +85,5 @@ const char *sandbox_backup_name(const char *tenant, char buf[static TENANT_FULL_
 
 /* The ID of one of TENANT's templates, or NULL. */
 const char *sandbox_first_template_of_tenant(const struct state *s, const char *tenant);
-/* Such a row only keeps the error of a build, and does not count as a template of its tenant. */
-bool sandbox_template_has_failed(const struct state *s, const Orlop__SandboxTemplate *t);
 
 #endif
