@@ -79,8 +79,7 @@ static void add_gitlab_project(struct buf *url, const char *path) {
             buf_printf(url, "%c", *c);
 }
 
-bool source_status_url(const Orlop__SourceSettings *m, const char *commit,
-                       char ret[static SOURCE_STATUS_URL_MAX]) {
+bool source_api_url(const Orlop__SourceSettings *m, char ret[static SOURCE_STATUS_URL_MAX]) {
     struct repository r;
     struct buf url;
     if (!parse_repository(m->url, &r)) return false;
@@ -96,12 +95,18 @@ bool source_status_url(const Orlop__SourceSettings *m, const char *commit,
         add_gitlab_project(&url, r.path);
     else
         buf_printf(&url, "/repos/%s", last_two_segments(r.path));
-    buf_printf(&url, "/statuses/%s", commit);
 
     const bool complete = !buf_error(&url);
     snprintf(ret, SOURCE_STATUS_URL_MAX, "%s", buf_str(&url));
     buf_fini(&url);
     return complete;
+}
+
+bool source_status_url(const Orlop__SourceSettings *m, const char *commit,
+                       char ret[static SOURCE_STATUS_URL_MAX]) {
+    if (!source_api_url(m, ret)) return false;
+    const size_t len = strlen(ret), room = SOURCE_STATUS_URL_MAX - len;
+    return (size_t) snprintf(ret + len, room, "/statuses/%s", commit) < room;
 }
 
 /* Viewers see the settings, so the URL may have neither a user nor a query. */

@@ -17,7 +17,10 @@ static inline bool source_reports_statuses(const Orlop__SourceSettings *m) {
 /* M and CREDENTIALS must have passed source_settings_check. A source without these settings is valid. -EINVAL. */
 must_use int source_status_check(const Orlop__SourceSettings *m,
                                  const Orlop__SourceCredentials *credentials, struct err *why);
-/* Where the status of COMMIT is posted. False: the repository's URL does not name an owner and a repository. */
+/* The repository's root in its provider's API. False: its URL does not name an owner and a repository. */
+must_use bool source_api_url(const Orlop__SourceSettings *m,
+                             char ret[static SOURCE_STATUS_URL_MAX]);
+/* Where the status of COMMIT is posted. False: as above. */
 must_use bool source_status_url(const Orlop__SourceSettings *m, const char *commit,
                                 char ret[static SOURCE_STATUS_URL_MAX]);
 

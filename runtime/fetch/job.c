@@ -104,6 +104,7 @@ int job_serve(int control, webhook_confine confine) {
     if (result.error_code) {
         str_make_printable(err.text, "");
         result.error = err.text;
+        result.retry_after_s = client.response.retry_after_s;
     }
 
     auto_free uint8_t *packed = pb_pack(&result.base, &len);
