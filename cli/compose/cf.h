@@ -96,8 +96,9 @@ struct cf_file {
     const struct cf_env *env; /* scope for interpolation */
     char *text;               /* heap */
     size_t len;
-    bool private; /* an env file: messages show none of its lines */
-    bool secret;  /* encrypted or stored: messages show no part of a value either */
+    bool private;  /* an env file: messages show none of its lines */
+    bool secret;   /* encrypted or stored: messages show no part of a value either */
+    bool optional; /* an env file that may be absent */
 };
 
 struct cf_stored_file {
@@ -341,7 +342,8 @@ int64_t cf_stored_open_env_file(struct compose_project *c, const struct cf_store
 /* The stored variables if PATH is the project's .env, which then need not exist; otherwise NULL. */
 const struct cf_node *cf_stored_additions_to(struct compose_project *c, const char *path);
 
-/* decrypt.c. Returns the plaintext of the *LEN bytes of DATA, and sets *LEN; NULL after an issue. Frees c->pending. */
+/* decrypt.c. Returns the plaintext of the *LEN bytes of DATA, and sets *LEN; NULL after an issue, or if AT is in an optional
+ * file that counts as missing. Frees c->pending. */
 char *cf_decrypt(struct compose_project *c, const char *name, const char *data, size_t *len,
                  bool as_json, const struct cf_node *at);
 void cf_refuse_ciphertext(struct compose_project *c, const struct cf_node *at, const char *name,

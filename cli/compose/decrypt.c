@@ -38,6 +38,7 @@ char *cf_decrypt(struct compose_project *c, const char *name, const char *data, 
         mem_free(steal_ptr(&c->pending));
         return copy;
     }
+    if (err.code == SOPS_COUNTS_AS_MISSING && cf_file(c, at->file)->optional) return NULL;
     cf_issue(c, at, "encrypted", "%.300s is encrypted with SOPS: %s", name, err.text);
     return NULL;
 }

@@ -72,7 +72,10 @@ static int64_t open_env_file(struct compose_project *c, const char *path, bool o
     if (optional && !cf_is_frozen(c, full) &&
         (!is_found(c, full) || (!c->sent && (stat(full, &st) < 0 || S_ISDIR(st.st_mode)))))
         return -1;
-    return cf_file_read(c, full, path, ".", at);
+
+    const int64_t file = cf_file_read(c, full, path, ".", at);
+    if (file >= 0) c->files[file]->optional = optional;
+    return file;
 }
 
 struct cf_node *cf_read_env_files(struct compose_project *c, const struct cf_node *paths,

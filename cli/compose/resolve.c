@@ -34,8 +34,11 @@ static bool read_one(struct compose_project *c, const struct cf_node *entry, con
         if (required) cf_issue(c, entry, kind, "%.300s not found: %s", path, err_text(r));
         return false;
     }
-    if (check_format(c, entry, kind))
-        parse(c, entry, cf_file_read(c, full, path, ".", entry), env, vars);
+    if (!check_format(c, entry, kind)) return true;
+
+    const int64_t file = cf_file_read(c, full, path, ".", entry);
+    if (file >= 0) c->files[file]->optional = !required;
+    parse(c, entry, file, env, vars);
     return true;
 }
 

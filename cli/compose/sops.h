@@ -3,6 +3,7 @@
 #ifndef ORLOP_CLI_COMPOSE_SOPS_H
 #define ORLOP_CLI_COMPOSE_SOPS_H
 
+#include <errno.h>
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -18,6 +19,9 @@
 bool sops_is_encrypted(const char *data, size_t len);
 /* The format that sops calls DATA's: dotenv, ini, json, yaml or binary. NAME is that of its file. */
 const char *sops_detect_format(const char *name, const char *data);
+
+/* An error of sops_decrypt_fn: an env file that may be absent is skipped. */
+enum { SOPS_COUNTS_AS_MISSING = -ENOMSG };
 
 /* *RET has a NUL after its *RET_LEN bytes; free it with mem_free. */
 typedef int sops_decrypt_fn(const char *data, size_t len, const char *input_type,

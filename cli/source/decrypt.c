@@ -49,6 +49,18 @@ static int exec_sops(void *ctx) {
     return EXIT_FAILED;
 }
 
+/* A repository's files are usually encrypted only for the original app, so for a preview they count as missing. */
+static int fail_with_other_key(const Orlop__SourceJob *job, struct err *err) {
+    if (!*job->preview_of)
+        return err_say(err, -EACCES, "it is not encrypted for the key of `orlop source key %s`",
+                       job->settings->app);
+    return err_say(
+        err, SOPS_COUNTS_AS_MISSING,
+        "previews cannot decrypt it; encrypt it for `orlop source key --previews %s`, or "
+        "store another file with `orlop env set --previews --path`",
+        job->preview_of);
+}
+
 static int run_sops(struct source_worker *w, struct request *q, int in, int out, struct err *err) {
     static const char *const causes[] = {
         "MAC mismatch", "Error", "rror:", "not found", "cannot ", NULL};
@@ -68,8 +80,7 @@ static int run_sops(struct source_worker *w, struct request *q, int in, int out,
                            .ctx = q};
     r = worker_run_jail(w, j, -1, NULL, err);
     if (r > 0 && strstr(buf_str(&w->log) + w->step_start, "Failed to get the data key"))
-        r = err_say(err, -EACCES, "it is not encrypted for the key of `orlop source key %s`",
-                    w->job->settings->app);
+        r = fail_with_other_key(w->job, err);
     else if (r > 0)
         r = err_say(err, -EBADMSG, "sops: %s", worker_find_error_in_log(w, causes));
     /* The pipeline reports a failure with the file's name. */

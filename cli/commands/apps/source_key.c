@@ -6,6 +6,9 @@
 #include "cli/client/state_version.h"
 #include "cli/core/args.h"
 #include "cli/output/render.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/preview.h"
 #include "source_commands.h"
 
 static const struct usage usage = {
@@ -32,7 +35,8 @@ static int print_key(struct client *c, char *app) {
     const int r = client_call(c, ORLOP__SOURCE_METHOD__SOURCE_KEY, &q, &a, &m);
     if (r) return r;
 
-    if (!*m->webhook_secret) render_message("orlop: note: app %s has no source yet", app);
+    if (!*m->webhook_secret && !str_ends(app, PREVIEW_ALL_SUFFIX))
+        render_message("orlop: note: app %s has no source yet", app);
     if (*m->previous_age_recipient)
         render_message("orlop: note: the previous key %s still decrypts, until 'orlop source key "
                        "%s --retire'",
@@ -43,8 +47,9 @@ static int print_key(struct client *c, char *app) {
 }
 
 int source_key(struct cli *cli, int argc, char **argv) {
-    bool rotate = false, retire = false;
+    bool rotate = false, retire = false, previews = false;
     const struct opt opts[] = {
+        {0, "previews", NULL, OPT_FLAG, &previews, "use the key that the app's previews share"},
         {0, "rotate", NULL, OPT_FLAG, &rotate, "create a new key; the previous one still decrypts"},
         {0, "retire", NULL, OPT_FLAG, &retire, "stop decrypting with the previous key"},
         {0}};
@@ -54,7 +59,10 @@ int source_key(struct cli *cli, int argc, char **argv) {
     if (r) return args_exit(r);
     if (rotate && retire) return args_error(&usage, "--rotate and --retire are mutually exclusive");
 
+    auto_free char *owner =
+        need(mem_printf("%s%s", args.operands[0], previews ? PREVIEW_ALL_SUFFIX : ""));
     r = source_open_client(cli, &c);
-    if (!r && (rotate || retire)) r = change_key(c, args.operands[0], rotate ? "rotate" : "retire");
-    return r ? r : print_key(c, args.operands[0]);
+    if (!r && previews) r = client_require_feature(c, GATED_PREVIEWS);
+    if (!r && (rotate || retire)) r = change_key(c, owner, rotate ? "rotate" : "retire");
+    return r ? r : print_key(c, owner);
 }

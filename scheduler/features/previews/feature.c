@@ -79,7 +79,9 @@ static void send_list(struct sched *s, struct bus_stream *stream, const Protobuf
             PB_LIST_ADD(&a, &list, previews, describe_preview(s, m, &a));
     for (size_t i = 0; (settings = rows_next(&s->state.preview_settings, &i));)
         if (!*app || str_eq(settings->app, app)) PB_LIST_ADD(&a, &list, settings, settings);
-    if (a.exhausted) {
+    int r = 0;
+    feature_each (f, preview_errors) r = r ? r : f->preview_errors(s, app, &a, &list);
+    if (r < 0 || a.exhausted) {
         bus_fail(stream, -ENOMEM, "out of memory");
         return;
     }

@@ -7,6 +7,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/codec/list_limit.h"
+#include "proto/model/preview.h"
 #include "proto/model/state_version.h"
 #include "proto/platform/os.h"
 #include "proto/validate/source_settings.h"
@@ -14,6 +15,7 @@
 #include "scheduler/features/descriptors.h"
 #include "scheduler/problems/limits.h"
 #include "scheduler/problems/problems.h"
+#include "scheduler/state/previews.h"
 #include "scheduler/state/rows.h"
 #include "sources_data.h"
 #include "state/age_keys.h"
@@ -87,9 +89,11 @@ static void source_sync(struct sched *s, struct bus_stream *stream, const Protob
     const Orlop__SourceSyncRequest *r = (const void *) req;
     const Orlop__StoredSource *m = find_source(s, stream, r->app);
     if (!m) return;
+    const Orlop__Preview *preview = state_preview(&s->state, r->app);
+    pull_requests_trigger(s, r->app, true);
     if (m->paused)
         bus_fail(stream, -EBUSY, "the source of %s is paused; run `orlop source resume %s`", r->app,
-                 r->app);
+                 preview ? preview->original : r->app);
     else if ((r->redeploy || *r->approve) && m->settings->promote_only && !m->promotion)
         bus_fail(stream, -ESTALE, "nothing was promoted to %s yet; run `orlop promote FROM %s`",
                  r->app, r->app);
@@ -100,6 +104,14 @@ static void source_sync(struct sched *s, struct bus_stream *stream, const Protob
 }
 
 /* --- keys ------------------------------------------------------------------------------------ */
+
+/* A key belongs to an app, or to all its previews. */
+static int check_key_owner(const char *owner, struct err *why) {
+    const size_t suffix = str_ends(owner, PREVIEW_ALL_SUFFIX) ? strlen(PREVIEW_ALL_SUFFIX) : 0;
+    char app[128];
+    snprintf(app, sizeof app, "%.*s", (int) (strlen(owner) - suffix), owner);
+    return source_check_app_name(app, why);
+}
 
 struct key_call {
     struct sched *sched;
@@ -170,7 +182,7 @@ static void handle_source_key(struct sched *s, struct bus_stream *stream,
     struct err why = {0};
     if (s->state.rules < RULES_SOURCES)
         bus_fail(stream, -ENOTSUP, "Git sources need all schedulers to be upgraded");
-    else if (source_check_app_name(app, &why) < 0)
+    else if (check_key_owner(app, &why) < 0)
         bus_fail(stream, why.code, "%s", why.text);
     else if (sources_have_seed(&s->state))
         send_age_key_and_hook_secret(&s->state, app, stream);
@@ -186,12 +198,21 @@ static void change_age_key(struct sched *s, struct bus_stream *stream,
     struct err why = {0};
     pb_forget_unknown(&r.base);
     r.salt = (ProtobufCBinaryData){sizeof salt, salt};
-    if (source_check_app_name(r.app, &why) < 0)
+    if (check_key_owner(r.app, &why) < 0)
         bus_fail(stream, why.code, "%s", why.text);
     else if (os_random(salt, sizeof salt) < 0)
         bus_fail(stream, -EIO, "cannot generate a key");
     else
         api__write(s, stream, ORLOP__ENTRY__WHAT_SOURCE_KEY_CHANGE, &r.base, r.request);
+}
+
+/* A webhook may be about any branch or pull request. */
+static void trigger_with_previews(struct sched *s, const char *app) {
+    const Orlop__Preview *p;
+    poller_trigger(s, app);
+    pull_requests_trigger(s, app, false);
+    for (size_t i = 0; (p = rows_next(&s->state.previews, &i));)
+        if (str_eq(p->original, app)) poller_trigger(s, p->app);
 }
 
 /* The body is only hashed. An unknown app gets the response of a wrong secret, so that unauthenticated clients cannot discover app names. */
@@ -208,7 +229,7 @@ static void handle_source_webhook(struct sched *s, struct bus_stream *stream,
     } else if (m->paused) {
         bus_fail(stream, -EBUSY, "the source is paused");
     } else {
-        poller_trigger(s, r->app);
+        trigger_with_previews(s, r->app);
         bus_respond_pb(stream, &accepted.base);
     }
 }
@@ -248,19 +269,22 @@ static void report_all_source_problems(struct sched *s, const struct problem_sin
     static const struct limit_def limit = {"sources", "Git sources",
                                            "remove unused ones with `orlop source rm`"};
     const Orlop__StoredSource *m;
-    for (size_t i = 0; (m = rows_next(&s->state.sources, &i));) report_source_problems(s, to, m);
+    for (size_t i = 0; (m = rows_next(&s->state.sources, &i));)
+        if (!state_preview(&s->state, m->settings->app)) report_source_problems(s, to, m);
     limit_check(to, &limit,
                 (struct limit_usage){map_len(&s->state.sources), sources_max(&s->state)});
 }
 
 static void tick_sources(struct sched *s, bool may_plan) {
     poller_tick(s, may_plan);
+    pull_requests_tick(s, may_plan);
     status_reporter_tick(&sources_data_of(s)->reporter, s);
 }
 
 static void stop_sources(struct sched *s) {
     poller_stop(s);
     promotion_stop(s);
+    pull_requests_stop(s);
     status_reporter_stop(&sources_data_of(s)->reporter);
 }
 
@@ -283,5 +307,6 @@ const struct feature sources_feature = {
     .data_size = sizeof(struct sources_data),
     .stop = stop_sources,
     .tick = tick_sources,
+    .preview_errors = pull_requests_list_errors,
     .cluster_problems = report_all_source_problems,
 };

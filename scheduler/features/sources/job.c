@@ -21,6 +21,7 @@
 #include "scheduler/api/deployer.h"
 #include "scheduler/features/variables/state/variables.h"
 #include "scheduler/methods.h"
+#include "scheduler/state/previews.h"
 #include "state/sources.h"
 
 enum { GRACE_S = 30 }; /* the worker enforces its own time limits */
@@ -141,6 +142,8 @@ static int start_worker(struct source_job *j, const struct source_job_options *o
         m.dry_run = o->dry_run;
         m.is_recheck = o->is_recheck;
         add_earlier_builds(&m, o->source);
+        const Orlop__Preview *preview = state_preview(&j->sched->state, app);
+        if (preview) m.preview_of = preview->original;
         m.socket = socket;
         m.age_key = keys.identities;
         m.variables = (void *) (uintptr_t) variables_find(&j->sched->state, app);

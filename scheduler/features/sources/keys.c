@@ -7,6 +7,8 @@
 #include <openssl/hmac.h>
 #include <stdio.h>
 
+#include "proto/model/preview.h"
+#include "scheduler/state/previews.h"
 #include "state/age_keys.h"
 
 enum { MAC_LEN = 32 };
@@ -43,6 +45,13 @@ static bool derive_age_key(const struct state *s, const char *app, ProtobufCBina
 
 bool source_age_keys(const struct state *s, const char *app, struct source_age_keys *ret) {
     static const Orlop__StoredAgeKey first = ORLOP__STORED_AGE_KEY__INIT;
+    const Orlop__Preview *preview = state_preview(s, app);
+    char all_previews[128];
+    if (preview) {
+        snprintf(all_previews, sizeof all_previews, "%.100s" PREVIEW_ALL_SUFFIX, preview->original);
+        app = all_previews;
+    }
+
     const Orlop__StoredAgeKey *replaced = age_keys_find(s, app), *m = replaced ? replaced : &first;
     *ret = (struct source_age_keys){0};
     if (!derive_age_key(s, app, m->salt, ret, ret->recipient)) return false;

@@ -14,6 +14,7 @@ struct source_age_keys {
     char recipient[AGE_TEXT_MAX];
     char previous_recipient[AGE_TEXT_MAX]; /* "": no replaced key is in use */
 };
+/* The previews of an app share the key of APP.previews, and never get the original's. */
 must_use bool source_age_keys(const struct state *s, const char *app, struct source_age_keys *ret);
 /* A source that was removed and added again has a new one. */
 must_use bool source_webhook_secret(const struct state *s, const Orlop__StoredSource *m,

@@ -79,8 +79,7 @@ static struct poller *poller_of(const struct sched *s) {
 }
 
 static int64_t interval_ms(const Orlop__StoredSource *m) {
-    const uint32_t s = m->settings->every_seconds;
-    return (int64_t) (s ? s : SOURCE_EVERY_DEFAULT_S) * 1000;
+    return source_interval_ms(m->settings);
 }
 
 static void start_due_jobs(void *ctx);

@@ -5,12 +5,14 @@
 
 #include "poller.h"
 #include "promotion.h"
+#include "pull_requests.h"
 #include "scheduler/features/descriptors.h"
 #include "status_reporter.h"
 
 struct sources_data {
     struct poller poller;
     struct promotion_plans plans;
+    struct pull_requests pull_requests;
     struct status_reporter reporter;
 };
 

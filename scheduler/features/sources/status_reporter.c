@@ -2,6 +2,7 @@
 #include "status_reporter.h"
 
 #include <errno.h>
+#include <stdio.h>
 
 #include "poller.h"
 #include "proto/base/clock.h"
@@ -10,12 +11,13 @@
 #include "proto/base/str.h"
 #include "proto/validate/source_status.h"
 #include "scheduler/features/ingress/own_routes.h"
+#include "scheduler/features/previews/state/hosts.h"
 #include "scheduler/features/webhooks/sender.h"
 #include "scheduler/state/rows.h"
 #include "state/sources.h"
 #include "status_tracker.h"
 
-enum { SENDERS_MAX = 4, SENDER_TIMEOUT_MS = 2 * WEBHOOK_ANSWER_MS };
+enum { SENDERS_MAX = 4, SENDER_TIMEOUT_MS = 2 * WEBHOOK_ANSWER_MS, LINK_MAX = 512 };
 
 /* One source's reports, which are sent one at a time to keep their order. Times are monotonic. */
 struct channel {
@@ -58,6 +60,14 @@ static void finish_report(void *ctx, const struct webhook_result *result) {
         c->retry_ms = clock_mono_ms() + delay_ms;
 }
 
+/* A preview's own URL, or else the source's page in the dashboard, if that is published. */
+static const char *link_of(const struct state *s, const char *app, char ret[static LINK_MAX]) {
+    char dashboard[HTTP_PUBLISHED_URL_MAX];
+    if (!*previews_url(s, app, ret) && *own_routes_api_url(s, dashboard))
+        snprintf(ret, LINK_MAX, "%.300s/#/sources/%.64s", dashboard, app);
+    return ret;
+}
+
 static int start_report(struct channel *c, const Orlop__StoredSource *m, struct err *err) {
     const char *ca = m->credentials->ca;
     int r = sender_start(c->sched->loop, finish_report, c, &c->sender, err);
@@ -67,9 +77,8 @@ static int start_report(struct channel *c, const Orlop__StoredSource *m, struct 
 
     auto_free struct webhook_post *post = mem_alloc(sizeof *post);
     if (!post) return err_say(err, -ENOMEM, "out of memory");
-    char dashboard[HTTP_PUBLISHED_URL_MAX];
-    if (!status_request_build(m, &c->sending, own_routes_api_url(&c->sched->state, dashboard),
-                              post))
+    char link[LINK_MAX];
+    if (!status_request_build(m, &c->sending, link_of(&c->sched->state, c->app, link), post))
         r = err_say(err, -ENOMEM, "out of memory");
     else if (*ca)
         r = sender_post_with_ca(c->sender, post, ca, err);

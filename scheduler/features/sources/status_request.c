@@ -29,13 +29,11 @@ static const struct {
 
 /* Neither an app's name nor a host name has characters that JSON would have to escape. */
 bool status_request_build(const Orlop__StoredSource *source, const struct status_report *report,
-                          const char *dashboard, struct webhook_post *ret) {
+                          const char *link, struct webhook_post *ret) {
     const Orlop__SourceSettings *m = source->settings;
     const bool is_gitlab = str_eq(m->status_provider, "gitlab");
-    char link[512] = "";
-    if (*dashboard)
-        snprintf(link, sizeof link, ", \"target_url\": \"%.300s/#/sources/%.64s\"", dashboard,
-                 m->app);
+    char target[600] = "";
+    if (*link) snprintf(target, sizeof target, ", \"target_url\": \"%.512s\"", link);
 
     memset(ret, 0, sizeof *ret);
     snprintf(ret->authorization, sizeof ret->authorization, "Bearer %s",
@@ -43,7 +41,7 @@ bool status_request_build(const Orlop__StoredSource *source, const struct status
     snprintf(ret->body, sizeof ret->body,
              "{\"state\": \"%s\", \"%s\": \"orlop/%s\", \"description\": \"%s\"%s}",
              is_gitlab ? texts[report->status].gitlab_state : texts[report->status].state,
-             is_gitlab ? "name" : "context", m->app, texts[report->status].description, link);
+             is_gitlab ? "name" : "context", m->app, texts[report->status].description, target);
     return source_status_url(m, report->commit, ret->url);
 }
 

@@ -24,9 +24,9 @@ struct status_report {
     enum commit_status status;
 };
 
-/* SOURCE has passed source_status_check. DASHBOARD is the URL for the status's link, or "". False: out of memory. */
+/* SOURCE has passed source_status_check. LINK is a URL that needs no escapes in JSON, or "". False: out of memory. */
 must_use bool status_request_build(const Orlop__StoredSource *source,
-                                   const struct status_report *report, const char *dashboard,
+                                   const struct status_report *report, const char *link,
                                    struct webhook_post *ret);
 
 /* Why R is a failure; "" if the server has accepted the status. */

@@ -7,6 +7,7 @@
 
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
+#include "scheduler/state/previews.h"
 #include "scheduler/state/rows.h"
 
 enum { ROW_BUDGET = 64 << 10 };
@@ -49,6 +50,10 @@ int age_keys_check_change(const struct state *s, const Orlop__SourceKeyChangeReq
     const Orlop__StoredAgeKey *m = age_keys_find(s, r->app);
     if (s->rules < RULES_SOPS_SETTINGS)
         return err_say(why, -ENOTSUP, "replacing a key needs all schedulers to be upgraded");
+    const Orlop__Preview *preview = state_preview(s, r->app);
+    if (preview)
+        return err_say(why, -EPERM, "previews share one key; use `orlop source key --previews %s`",
+                       preview->original);
     if (str_eq(r->action, "rotate")) return check_rotation(s, r, why);
     if (!str_eq(r->action, "retire"))
         return err_say(why, -EINVAL, "the action must be rotate or retire");

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "sources.h"
 
-#include "age_keys.h"
-#include "proto/base/mem.h"
+#include <errno.h>
+
+#include "proto/base/str.h"
 #include "proto/model/setting_versions.h"
 #include "proto/model/state_version.h"
 #include "proto/validate/source_settings.h"
-#include "proto/validate/source_status.h"
+#include "scheduler/state/previews.h"
 #include "scheduler/state/rows.h"
-#include "scheduler/state/state_feature.h"
 
 enum { ROW_BUDGET = 2 << 20 };
 
@@ -20,11 +20,6 @@ bool source_run_is_rejected(const Orlop__SourceRun *run) {
     return str_eq(run->result, "rejected");
 }
 
-static void set_key_seed_if_unset(struct state *s, ProtobufCBinaryData seed) {
-    if (!sources_have_seed(s) && seed.len == sizeof s->source_seed)
-        memcpy(s->source_seed, seed.data, seed.len);
-}
-
 static void free_source(void *row) {
     const Orlop__StoredSource *m = row;
     if (!m) return;
@@ -34,29 +29,13 @@ static void free_source(void *row) {
     row_free(row);
 }
 
-/* M may borrow from the row that it replaces. */
-static int put_source(struct state *s, const Orlop__StoredSource *m, struct err *why) {
+int sources_put(struct state *s, const Orlop__StoredSource *m, struct err *why) {
     void *row, *old = map_get(&s->sources, m->settings->app);
     int r = row_new(&m->base, ROW_BUDGET, "source", &row, why);
     if (r < 0) return r;
     r = map_set(&s->sources, m->settings->app, row);
     free_source(r < 0 ? row : old);
     return r;
-}
-
-static int check_add(const struct state *s, const Orlop__SourceAddRequest *r, struct err *why) {
-    if (s->rules < RULES_SOURCES)
-        return err_say(why, -ENOTSUP, "Git sources need all schedulers to be upgraded");
-    if (!r->settings || !r->credentials)
-        return err_say(why, -EINVAL, "the request lacks the source's settings");
-    if (*r->settings->sops_values && s->rules < RULES_SOPS_SETTINGS)
-        return err_say(why, -ENOTSUP, "--sops-values needs all schedulers to be upgraded");
-    const bool exists = sources_find(s, r->settings->app);
-    if (exists && !r->replace)
-        return err_say(why, -EEXIST, "app %s already has a source; pass --replace to change it",
-                       r->settings->app);
-    if (exists || map_len(&s->sources) < sources_max(s)) return 0;
-    return err_say(why, -ENOSPC, "a cluster has at most %zu sources", sources_max(s));
 }
 
 static bool same_list(char *const *a, size_t n_a, char *const *b, size_t n_b) {
@@ -72,61 +51,47 @@ static bool selects_same_compose_files(const Orlop__SourceSettings *a,
            same_list(a->profiles, a->n_profiles, b->profiles, b->n_profiles);
 }
 
-static int add_source(struct state *s, const Orlop__SourceAddRequest *r, struct err *why) {
-    Orlop__StoredSource m = ORLOP__STORED_SOURCE__INIT;
-    int e = check_add(s, r, why);
-    if (e < 0) return e;
-    const Orlop__StoredSource *old = sources_find(s, r->settings->app);
-    Orlop__SourceCredentials credentials = *r->credentials;
+int sources_replace(struct state *s, Orlop__StoredSource m, struct err *why) {
+    const Orlop__StoredSource *old = sources_find(s, m.settings->app);
+    Orlop__SourceCredentials credentials = *m.credentials;
     m.created_unix_ms = old ? old->created_unix_ms : s->now_ms;
     if (old) {
         const bool rejected = old->n_runs && source_run_is_rejected(old->runs[0]);
         m.runs = old->runs;
         m.n_runs = old->n_runs;
-        m.paused = old->paused;
         m.promotion = old->promotion;
         const bool same_values =
-            source_reads_sops_literally(old->settings) == source_reads_sops_literally(r->settings);
-        if (!rejected && same_values && selects_same_compose_files(old->settings, r->settings))
+            source_reads_sops_literally(old->settings) == source_reads_sops_literally(m.settings);
+        if (!rejected && same_values && selects_same_compose_files(old->settings, m.settings))
             m.handled = old->handled;
-        if (!*credentials.known_hosts && str_eq(old->settings->url, r->settings->url))
+        if (!*credentials.known_hosts && str_eq(old->settings->url, m.settings->url))
             credentials.known_hosts = old->credentials->known_hosts;
     }
-    m.settings = r->settings;
     m.credentials = &credentials;
-    m.user = r->user;
     m.changed_idx = s->applied_idx;
-    e = put_source(s, &m, why);
-    if (!e) set_key_seed_if_unset(s, r->seed);
-    return e;
+    return sources_put(s, &m, why);
 }
 
-static int check_change_request(const struct state *s, const Orlop__SourceChangeRequest *r,
-                                struct err *why) {
-    if (!sources_find(s, r->app)) return err_say(why, -ENOENT, "app %.64s has no source", r->app);
-    if (str_eq(r->action, "pause") || str_eq(r->action, "resume") || str_eq(r->action, "remove"))
-        return 0;
-    return err_say(why, -EINVAL, "the action must be pause, resume or remove");
+void sources_remove(struct state *s, const char *app) {
+    free_source(map_del(&s->sources, app));
 }
 
-static int change_source(struct state *s, const Orlop__SourceChangeRequest *r, struct err *why) {
-    Orlop__StoredSource *m = map_get(&s->sources, r->app);
-    const int e = check_change_request(s, r, why);
-    if (e < 0) return e;
-    if (m->paused != str_eq(r->action, "pause")) m->changed_idx = s->applied_idx;
-    m->paused = str_eq(r->action, "pause");
-    if (str_eq(r->action, "remove")) free_source(map_del(&s->sources, r->app));
-    return 0;
+void sources_remove_all(struct state *s) {
+    rows_fini(&s->sources, free_source);
 }
 
-static bool is_valid_promotion(const Orlop__Promotion *p) {
-    return p && *p->from_app && source_is_commit_id(p->commit);
+int sources_refuse_preview(const struct state *s, const char *app, struct err *why) {
+    const Orlop__Preview *p = state_preview(s, app);
+    if (!p) return 0;
+    return err_say(why, -EPERM, "%s is a preview; only the source of %s can deploy it from Git",
+                   app, p->original);
 }
 
 int sources_check_promotion_target(const struct state *s, const char *app, struct err *why) {
     const Orlop__StoredSource *m = sources_find(s, app);
     const int r = gated_check_schedulers(GATED_PROMOTION, s->rules, why);
     if (r < 0) return r;
+    if (sources_refuse_preview(s, app, why) < 0) return -EPERM;
     if (!m)
         return err_say(why, -ENOENT,
                        "app %.64s has no source for its Compose file; add one with `orlop source "
@@ -136,170 +101,3 @@ int sources_check_promotion_target(const struct state *s, const char *app, struc
     return err_say(why, -EBUSY, "the source of %s is paused; run `orlop source resume %s`", app,
                    app);
 }
-
-static int promote(struct state *s, const Orlop__SourcePromoteRequest *r, struct err *why) {
-    static char none[] = "";
-    const int e = sources_check_promotion_target(s, r->app, why);
-    if (e < 0) return e;
-    if (!is_valid_promotion(r->promotion)) return err_say(why, -EINVAL, "invalid promotion");
-
-    Orlop__StoredSource m = *sources_find(s, r->app);
-    m.promotion = r->promotion;
-    m.handled = none; /* the same commit may have other images now */
-    m.changed_idx = s->applied_idx;
-    return put_source(s, &m, why);
-}
-
-/* Removes the logs of M's older runs that exceed its share of SOURCE_LOGS_BYTES. COPIES holds the changed runs. */
-static void drop_excess_logs(const struct state *s, Orlop__StoredSource *m,
-                             Orlop__SourceRun copies[static SOURCE_RUNS_MAX]) {
-    static char dropped[] = "(the log was dropped, because the cluster has many sources)\n";
-    const size_t share = SOURCE_LOGS_BYTES / map_len(&s->sources);
-    size_t bytes = strlen(m->runs[0]->log);
-    for (size_t i = 1; i < m->n_runs; i++) {
-        const size_t len = strlen(m->runs[i]->log);
-        bytes += len;
-        if (bytes <= share || len < sizeof dropped) continue;
-        copies[i] = *m->runs[i];
-        copies[i].log = dropped;
-        m->runs[i] = &copies[i];
-    }
-}
-
-static int record_progress(struct state *s, const Orlop__SourceProgress *e, struct err *why) {
-    const Orlop__StoredSource *old = sources_find(s, e->app);
-    Orlop__SourceRun *runs[SOURCE_RUNS_MAX], shortened[SOURCE_RUNS_MAX], run;
-    set_key_seed_if_unset(s, e->seed);
-    if (!old || old->changed_idx != e->changed_idx) return 0;
-    Orlop__StoredSource m = *old;
-    Orlop__SourceCredentials credentials = *old->credentials;
-    if (!*credentials.known_hosts) credentials.known_hosts = e->known_hosts;
-    m.credentials = &credentials;
-    if (e->run && e->run->commit) {
-        run = *e->run;
-        run.time_unix_ms = s->now_ms;
-        runs[0] = &run;
-        m.runs = runs;
-        m.n_runs = 1;
-        m.handled = run.commit->id;
-        if (!*run.promoted_from) m.promotion = NULL;
-        /* Commits that change nothing must not displace the build logs of the retained revisions. */
-        bool has_deployed = !source_run_is_rejected(&run);
-        for (size_t i = 0; i < old->n_runs && m.n_runs < SOURCE_RUNS_MAX; i++) {
-            const bool rejected = source_run_is_rejected(old->runs[i]);
-            if (rejected ? i < SOURCE_RUNS_MAX / 4
-                         : !has_deployed || !str_eq(old->runs[i]->result, "unchanged"))
-                runs[m.n_runs++] = old->runs[i];
-            has_deployed |= !rejected;
-        }
-        if (s->rules >= RULES_LARGER_LIMITS) drop_excess_logs(s, &m, shortened);
-    }
-    return put_source(s, &m, why);
-}
-
-static int apply_entry(struct state *s, const Orlop__Entry *e, struct buf *response,
-                       struct err *why) {
-    (void) response;
-    if (e->what_case == ORLOP__ENTRY__WHAT_SOURCE_ADD) return add_source(s, e->source_add, why);
-    if (e->what_case == ORLOP__ENTRY__WHAT_SOURCE_CHANGE)
-        return change_source(s, e->source_change, why);
-    if (e->what_case == ORLOP__ENTRY__WHAT_SOURCE_PROGRESS)
-        return record_progress(s, e->source_progress, why);
-    if (e->what_case == ORLOP__ENTRY__WHAT_SOURCE_KEY_CHANGE)
-        return age_keys_change(s, e->source_key_change, why);
-    if (e->what_case == ORLOP__ENTRY__WHAT_SOURCE_PROMOTE)
-        return promote(s, e->source_promote, why);
-    return ENTRY_NOT_HANDLED;
-}
-
-static int admit_write(const struct state *s, Orlop__Entry__WhatCase what, const void *request,
-                       struct err *why) {
-    const Orlop__SourceAddRequest *add = request;
-    if (what == ORLOP__ENTRY__WHAT_SOURCE_CHANGE) return check_change_request(s, request, why);
-    if (what == ORLOP__ENTRY__WHAT_SOURCE_KEY_CHANGE) return age_keys_check_change(s, request, why);
-    if (what != ORLOP__ENTRY__WHAT_SOURCE_ADD) return 0;
-    int r = source_settings_check(add->settings, add->credentials, why);
-    if (!r) r = source_status_check(add->settings, add->credentials, why);
-    if (!r && source_reports_statuses(add->settings))
-        r = gated_check_schedulers(GATED_COMMIT_STATUS, s->rules, why);
-    if (!r && add->settings->image_wait_seconds)
-        r = gated_check_schedulers(GATED_IMAGE_WAIT, s->rules, why);
-    if (!r && add->settings->promote_only)
-        r = gated_check_schedulers(GATED_PROMOTION, s->rules, why);
-    if (!r && add->settings->build)
-        r = gated_check_schedulers(GATED_UNPRIVILEGED_BUILDS, s->rules, why);
-    return r < 0 ? r : check_add(s, add, why);
-}
-
-/* Otherwise the next push would undo `orlop down`. */
-static int pause_source_of_removed_app(struct state *s, const char *app, bool volumes) {
-    Orlop__StoredSource *m = map_get(&s->sources, app);
-    static char none[] = "";
-    (void) volumes;
-    if (!m) return 0;
-    m->paused = true;
-    m->handled = none;
-    m->changed_idx = s->applied_idx;
-    return 0;
-}
-
-static bool has_active_source(const struct app *a) {
-    const Orlop__StoredSource *m = sources_find(a->state, a->name);
-    return m && !m->paused;
-}
-
-/* The restored cluster may be a copy beside the original, or have data that the newest commit would migrate again. */
-static int pause_all(struct state *s, struct replaced_state *old) {
-    Orlop__StoredSource *m;
-    (void) old;
-    for (size_t i = 0; (m = rows_next(&s->sources, &i));) {
-        m->paused = true;
-        m->changed_idx = s->applied_idx;
-    }
-    return 0;
-}
-
-static int save(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
-    if (!sources_have_seed(s)) return 0;
-    Orlop__SourceState *m = out->sources = arena_alloc(a, sizeof *m);
-    if (!m) return -ENOMEM;
-    orlop__source_state__init(m);
-    m->seed = (ProtobufCBinaryData){sizeof s->source_seed, (uint8_t *) (uintptr_t) s->source_seed};
-    m->sources = rows_list(a, &s->sources, &m->n_sources);
-    return m->sources ? age_keys_save(a, s, m) : -ENOMEM;
-}
-
-static bool is_valid_stored_source(const Orlop__StoredSource *m) {
-    for (size_t i = 0; i < m->n_runs; i++)
-        if (!m->runs[i]->commit) return false;
-    return m->n_runs <= SOURCE_RUNS_MAX && (!m->promotion || is_valid_promotion(m->promotion)) &&
-           source_settings_check(m->settings, m->credentials, NULL) == 0 &&
-           source_status_check(m->settings, m->credentials, NULL) == 0;
-}
-
-static int load(struct state *s, const Orlop__Snapshot *snapshot, struct err *why) {
-    const Orlop__SourceState *m = snapshot->sources;
-    int r = m && m->n_sources > SOURCES_MAX ? -EINVAL : 0;
-    if (m) set_key_seed_if_unset(s, m->seed);
-    for (size_t i = 0; m && !r && i < m->n_sources; i++)
-        r = is_valid_stored_source(m->sources[i]) ? put_source(s, m->sources[i], why) : -EINVAL;
-    if (m && !r) r = age_keys_load(s, m, why);
-    return state_load_result(r, "a source", why);
-}
-
-static void fini(struct state *s) {
-    rows_fini(&s->sources, free_source);
-    rows_fini(&s->source_age_keys, row_free);
-    explicit_bzero(s->source_seed, sizeof s->source_seed);
-}
-
-const struct state_feature sources_state = {
-    .apply = apply_entry,
-    .admit = admit_write,
-    .save = save,
-    .load = load,
-    .fini = fini,
-    .backup_restored = pause_all,
-    .app_removing = pause_source_of_removed_app,
-    .deploys_app = has_active_source,
-};

@@ -18,6 +18,16 @@ static inline const Orlop__StoredSource *sources_find(const struct state *s, con
     return map_get(&s->sources, app);
 }
 
+/* Stores a copy of M, which may borrow from the row that it replaces. */
+must_use int sources_put(struct state *s, const Orlop__StoredSource *m, struct err *why);
+/* Stores the settings, credentials, user and pause of M. A source that it replaces keeps its runs. */
+must_use int sources_replace(struct state *s, Orlop__StoredSource m, struct err *why);
+void sources_remove(struct state *s, const char *app);
+void sources_remove_all(struct state *s);
+
+/* -EPERM if APP is a preview, whose source users cannot change. */
+must_use int sources_refuse_preview(const struct state *s, const char *app, struct err *why);
+
 bool source_run_is_rejected(const Orlop__SourceRun *run);
 /* Can APP get a promotion now? */
 must_use int sources_check_promotion_target(const struct state *s, const char *app,
