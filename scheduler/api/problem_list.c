@@ -9,6 +9,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/codec/list_limit.h"
+#include "proto/model/microvm.h"
 #include "scheduler/cluster/cluster.h"
 #include "scheduler/core/cpu_budget.h"
 #include "scheduler/core/feature.h"
@@ -201,8 +202,10 @@ static void fill_counts(struct sched *s, const char *tenant, Orlop__ClusterStatu
     out->has_leader = s->ready;
     problems_scheduler_facts(s, &schedulers);
     out->state_unknown = schedulers.state_unknown;
-    for (size_t i = 0; map_next(&s->state.apps, &i, NULL, &value);)
-        out->apps += is_visible(tenant, ((const struct app *) value)->spec->app->tenant);
+    for (size_t i = 0; map_next(&s->state.apps, &i, NULL, &value);) {
+        const Orlop__App *app = ((const struct app *) value)->spec->app;
+        out->apps += is_visible(tenant, app->tenant) && !sandbox_is_app(app);
+    }
     if (*tenant) return;
     out->leader = (char *) (uintptr_t) schedulers.leader;
     out->schedulers = schedulers.n;

@@ -4,6 +4,7 @@
 # shellcheck source=tests/lib/older.sh
 . "$(dirname "$0")/../lib/older.sh"
 older_version=0.5.0 build_older
+nice ninja --quiet -C "$ORLOP_OLDER" runtime/all || exit 1 # the programs of micro-VMs
 ORLOP_TEST_PATIENCE=${ORLOP_TEST_PATIENCE:-2}
 # shellcheck source=tests/lib/cluster.sh
 . "$(dirname "$0")/../lib/cluster.sh"
