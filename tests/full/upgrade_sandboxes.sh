@@ -19,7 +19,7 @@ node() { on 1 node "$@"; }
 restart_with() { # BUILD
     local m
     for m in 1 2; do machine_kill $m; done
-    for m in 1 2; do orlop_build[m]=$1 && machine_boot $m; done
+    for m in 1 2; do orlop_build[$m]=$1 && machine_boot $m; done
     wait_until 60 cluster_is 2 1 || fail "the nodes do not return"
 }
 expect_file() { # TEMPLATE FILE CONTENT

@@ -90,7 +90,7 @@ void build_logs_expire(struct build_logs *all, const struct state *s, int64_t no
     for (size_t i = 0; map_next(&all->by_template, &i, &id, &value);) {
         const Orlop__SandboxTemplate *t = map_get(&s->sandbox_templates, id);
         struct build_log *log = value;
-        if (t && t->incomplete && !*t->error) log->changed_ms = now_ms;
+        if (t && t->capturing && !*t->error) log->changed_ms = now_ms;
         if (t && now_ms - log->changed_ms < TEMPLATE_RESULT_KEPT_MS) continue;
         all->bytes -= log->bytes;
         free_log(map_del(&all->by_template, id));

@@ -133,7 +133,7 @@ void api__sandbox_build_start(struct sched *s, struct bus_stream *stream,
 
 static const char *state_of_build(const Orlop__SandboxTemplate *t) {
     if (*t->error) return "error";
-    if (!t->incomplete) return "ready";
+    if (!t->capturing) return "ready";
     return t->stage == TEMPLATE_STAGE(AWAITING_RECIPE) ? "waiting" : "building";
 }
 

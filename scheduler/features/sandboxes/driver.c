@@ -124,7 +124,7 @@ static void advance_settling_sandboxes(struct batch *b) {
 static void advance_busy_templates(struct batch *b) {
     const Orlop__SandboxTemplate *t;
     for (size_t i = 0; (t = rows_next(&b->state->sandbox_templates, &i));)
-        if (t->incomplete || t->warming || t->expires_unix_ms) advance_template(b, t);
+        if (t->capturing || t->warming || t->expires_unix_ms) advance_template(b, t);
 }
 
 /* Finds those that have expired, and those that were settling under an earlier leader. */
@@ -143,7 +143,7 @@ static void sweep_paused_sandboxes(struct batch *b) {
 static bool has_warmer_of_complete_template(const struct state *s) {
     const Orlop__SandboxTemplate *t;
     for (size_t i = 0; (t = rows_next(&s->sandbox_templates, &i));)
-        if (t->warming && !t->incomplete) return true;
+        if (t->warming && !t->capturing) return true;
     return false;
 }
 

@@ -80,7 +80,7 @@ static int yield_room_of_warmers(struct sandbox_plan *p, const char *tenant, int
     if (error != -EDQUOT && error != -ENOSPC) return error;
     for (size_t i = 0; (m = sandbox_index_next_active(p->state, &i));) {
         const Orlop__SandboxTemplate *t = map_get(&p->state->sandbox_templates, m->id);
-        if (!m->helper || !str_eq(m->tenant, tenant) || (t && t->incomplete)) continue;
+        if (!m->helper || !str_eq(m->tenant, tenant) || (t && t->capturing)) continue;
         const struct task *task = sandbox_task(p->state, m);
         if (task && task->node && !task->node->up) continue;
         if (!t || !t->warming) return DECIDED_WAIT;

@@ -41,7 +41,7 @@ static void continue_after(struct guest_job *j, int64_t ms) {
 static void keep_log(struct guest_job *j, const char *text, size_t len) {
     struct sched *s = j->driver->sched;
     const Orlop__SandboxTemplate *t = map_get(&s->state.sandbox_templates, j->sandbox);
-    if (t && t->incomplete) build_logs_append(&j->driver->logs, t->id, text, len, sched_now_ms(s));
+    if (t && t->capturing) build_logs_append(&j->driver->logs, t->id, text, len, sched_now_ms(s));
 }
 
 static void on_job_status(void *ctx, const struct guest_response *r) {

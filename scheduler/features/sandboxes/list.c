@@ -121,7 +121,7 @@ void api__sandbox_template_list(struct sched *s, struct bus_stream *stream,
         *q->name ? sandbox_template_lookup(&s->state, q->tenant, q->name, &why) : NULL;
     if (t) PB_LIST_ADD(&a, &list, templates, sandbox_template_info(&a, &s->state, t));
     for (size_t i = 0; !*q->name && (t = rows_next(&s->state.sandbox_templates, &i));)
-        if (str_eq(t->tenant, q->tenant) && !t->incomplete && !t->expires_unix_ms)
+        if (str_eq(t->tenant, q->tenant) && !t->capturing && !t->expires_unix_ms)
             PB_LIST_ADD(&a, &list, templates, sandbox_template_info(&a, &s->state, t));
     for (size_t i = 0; q->without_values && !a.exhausted && i < list.n_templates; i++) {
         Orlop__SandboxTemplateInfo *m = list.templates[i];

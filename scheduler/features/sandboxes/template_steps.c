@@ -24,7 +24,7 @@ bool template_wants_helper(const struct state *s, const Orlop__Sandbox *helper) 
 
 struct template_capture template_capture_of(const Orlop__SandboxTemplate *t) {
     if (t->warming) return (struct template_capture){t->id, t->warming->snapshot, true};
-    if (!t->incomplete) return (struct template_capture){"", "", false};
+    if (!t->capturing) return (struct template_capture){"", "", false};
     if (t->stage) return (struct template_capture){t->id, t->snapshot, false};
     return (struct template_capture){t->source, t->snapshot, !t->without_memory};
 }
@@ -37,7 +37,7 @@ void template_plan_next_stage(struct sandbox_plan *p) {
         t->stage = TEMPLATE_STAGE(WARMING);
     } else {
         t->stage = TEMPLATE_STAGE(NO_BUILD);
-        t->incomplete = false;
+        t->capturing = false;
         t->expires_unix_ms = 0;
     }
 }
@@ -46,7 +46,7 @@ void template_plan_next_stage(struct sandbox_plan *p) {
 static enum lifecycle_step plan_failure(struct sandbox_plan *p, const Orlop__SandboxTemplate *t,
                                         const char *error, const char *step) {
     plan_init_sandbox(p, p->state, p->arena, p->now_ms);
-    if (!t->incomplete) {
+    if (!t->capturing) {
         warm_plan_later(p, t, error);
         return LIFECYCLE_CHANGE;
     }
@@ -146,7 +146,7 @@ static enum lifecycle_step next_step_with_helper(struct sandbox_plan *p,
     if (sandbox_find_snapshot(p->state, t->tenant, snapshot)) {
         (void) plan_edit_template(p, t);
         if (t->warming) warm_plan_success(p, t);
-        if (t->incomplete) template_plan_next_stage(p);
+        if (t->capturing) template_plan_next_stage(p);
         return LIFECYCLE_CHANGE;
     }
     if (t->warming && !is_active(state_node(p->state, t->warming->node))) {
@@ -165,7 +165,7 @@ static enum lifecycle_step next_step_of_snapshot(struct sandbox_plan *p,
                                                  const char *capture_error) {
     struct err why = {0};
     if (sandbox_find_snapshot(p->state, t->tenant, t->snapshot)) {
-        plan_edit_template(p, t)->incomplete = false;
+        plan_edit_template(p, t)->capturing = false;
         return LIFECYCLE_CHANGE;
     }
     const Orlop__Sandbox *source = sandbox_lookup(p->state, t->tenant, t->source, &why);
@@ -189,7 +189,7 @@ enum lifecycle_step template_next_step(struct sandbox_plan *p, const Orlop__Sand
     struct err why = {0};
     if (t->expires_unix_ms && p->now_ms >= t->expires_unix_ms) return plan_expiry(p, t);
     if (wanted_helper(t)) return next_step_with_helper(p, t, facts);
-    if (!t->incomplete || *t->error) return LIFECYCLE_WAIT;
+    if (!t->capturing || *t->error) return LIFECYCLE_WAIT;
     if (!t->stage) return next_step_of_snapshot(p, t, facts->capture_error);
 
     /* The builder must have released its room first. */
@@ -202,7 +202,7 @@ enum lifecycle_step template_next_step(struct sandbox_plan *p, const Orlop__Sand
 enum lifecycle_step template_next_idle_step(struct sandbox_plan *p, const Orlop__SandboxTemplate *t,
                                             bool may_warm) {
     struct err why = {0};
-    if (t->incomplete || t->warming || !warm_is_wanted(t)) return LIFECYCLE_WAIT;
+    if (t->capturing || t->warming || !warm_is_wanted(t)) return LIFECYCLE_WAIT;
     if (warm_plan_dropping_unused(p, t)) return LIFECYCLE_CHANGE;
     if (!may_warm || p->now_ms < t->warm_after_unix_ms || map_get(&p->state->sandboxes, t->id) ||
         sandbox_check_template(p->state, t, NULL) < 0)

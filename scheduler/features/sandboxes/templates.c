@@ -27,7 +27,7 @@ static int respond_with_template(struct sandbox_request *r, struct sandbox_plan 
     if (!str_eq(t->tenant, tenant))
         return err_say(why, -EEXIST, "another request has used this request ID");
     if (*t->error) return err_say(why, -EIO, "cannot take the snapshot: %.200s", t->error);
-    if (t->incomplete && *t->source) return DECIDED_WAIT;
+    if (t->capturing && *t->source) return DECIDED_WAIT;
     const Orlop__SandboxTemplateInfo *info = sandbox_template_info(p->arena, p->state, t);
     r->response = info ? &info->base : NULL;
     return DECIDED_RESPOND;
@@ -114,7 +114,7 @@ static int plan_awaiting_recipe(struct sandbox_plan *p, const Orlop__SandboxTemp
     if (!*t->name || *q->image || *q->start)
         return err_say(why, -EINVAL,
                        "a build needs a name, and gets its image and commands when it starts");
-    t->incomplete = true;
+    t->capturing = true;
     t->stage = TEMPLATE_STAGE(AWAITING_RECIPE);
     t->expires_unix_ms = p->now_ms + TEMPLATE_BUILD_MS;
     t->min_free_bytes = q->min_free_bytes;
@@ -166,7 +166,7 @@ static int decide_snapshot(struct sandbox_request *r, struct sandbox_plan *p, st
     p->template.settings = m->settings;
     p->template.source = m->id;
     p->template.snapshot = plan_strdup(p, sandbox_snapshot_name(p->state, r->id, "", name));
-    p->template.incomplete = true;
+    p->template.capturing = true;
     return e < 0 ? e : DECIDED_CHANGE;
 }
 
@@ -183,7 +183,7 @@ static const Orlop__SandboxTemplate *find_by_name(const struct state *s, const c
                                                   const char *name, char *const *tags, size_t n) {
     const Orlop__SandboxTemplate *t;
     for (size_t i = 0; *name && (t = rows_next(&s->sandbox_templates, &i));) {
-        if (t->incomplete || !str_eq(t->name, name) || !str_eq(t->tenant, tenant)) continue;
+        if (t->capturing || !str_eq(t->name, name) || !str_eq(t->tenant, tenant)) continue;
         if (!n) return t;
         for (size_t k = 0; k < n; k++)
             if (sandbox_template_has_tag(t, tags[k])) return t;

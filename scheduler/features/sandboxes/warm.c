@@ -69,7 +69,7 @@ static const struct node *first_cold_node(const struct state *s, const Orlop__Sa
 int warm_plan_beginning(struct sandbox_plan *p, const Orlop__SandboxTemplate *t, struct err *why) {
     char name[SANDBOX_SNAPSHOT_NAME_MAX];
     const struct node *cold = first_cold_node(p->state, t), *n;
-    if (!t->incomplete && (!cold || t->n_warm == WARM_MAX)) return -EALREADY;
+    if (!t->capturing && (!cold || t->n_warm == WARM_MAX)) return -EALREADY;
 
     /* The first memory is for all nodes, so the least busy one can make it. */
     const bool is_first = !warm_is_available(p->state, t);

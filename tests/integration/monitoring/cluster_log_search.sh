@@ -40,9 +40,9 @@ expect_code 0 ask up
 wait_until 60 shows Error --grep Error || fail "no match: $(notes --grep Error)"
 
 echo "== options"
-expect "case" "" "$(lines --grep eRROR)"
+expect_empty "case" ask logs --no-log-prefix --grep eRROR
 expect "-i" Error "$(lines --grep eRROR -i)"
-expect "a fixed string" "" "$(lines --grep 'b.om')"
+expect_empty "a fixed string" ask logs --no-log-prefix --grep 'b.om'
 expect "-C" "49999,50000,boom shop1,1,2" "$(lines --grep boom -C 2)"
 expect "-A overrides -C" "50000,boom shop1" "$(lines --grep boom -C 1 -A 0)"
 expect "gaps" "shop-web-1  | 4999,shop-web-1  - 5000,--,shop-web-1  | 14999" "$(ask logs --grep 4999 -A 1 | head -n 4 | paste -sd ,)"
@@ -50,8 +50,8 @@ expect "JSON" '["5000",true,null],["14999",null,true]' \
     "$(ask logs --grep 4999 -A 1 --format json | jq -c '[.text, .context, .after_gap]' | sed -n 2,3p | paste -sd ,)"
 expect "like grep" "$(ask logs --no-log-prefix | grep -F -B 3 -A 1 77 | paste -sd ,)" "$(lines --grep 77 -B 3 -A 1)"
 expect "--tail" "boom shop1/" "$(lines --grep boom --tail 5)/$(lines --grep boom --tail 4)"
-expect "--since" "" "$(lines --grep boom --since 2100-01-01)"
-expect "--until" "" "$(lines --grep boom --until 2001-01-01)"
+expect_empty "--since" ask logs --no-log-prefix --grep boom --since 2100-01-01
+expect_empty "--until" ask logs --no-log-prefix --grep boom --until 2001-01-01
 expect_empty "nothing is missing" notes --grep boom
 expect_code 2 ask logs --grep ""
 expect_code 2 ask logs --grep $'a\nb'

@@ -21,7 +21,7 @@ node() { on "$here" node "$@"; }
 field() { acme sandbox ls --format "{{if eq .ID \"$1\"}}{{.$2}}{{end}}" | xargs; }
 machine_of() { field "$1" Node | tr -d m; }
 other_than() { printf '%s\n' "${machines[@]}" | grep -v "[$1]" | head -n 1; }
-create() { acme sandbox create --timeout 1h "$@"; }
+create() { acme sandbox create --timeout 1h; }
 lose() {
     here=$(other_than "$1")
     machine_kill "$1"

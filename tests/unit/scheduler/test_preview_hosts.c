@@ -11,7 +11,8 @@
 #include "proto/validate/route.h"
 #include "scheduler/features/previews/state/hosts.h"
 
-static char hosts[][32] = {"www.a.org", "api.a.org", "api.b.org", "*.a.org", "administration.a.org"};
+static char hosts[][32] = {"www.a.org", "api.a.org", "api.b.org", "*.a.org",
+                           "administration.a.org"};
 enum { N_HOSTS = array_len(hosts) };
 
 static void rename_all(char *name, char ret[static N_HOSTS][PREVIEW_HOST_MAX]) {

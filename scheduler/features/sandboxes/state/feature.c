@@ -185,11 +185,11 @@ static int change_template(struct state *s, const Orlop__SandboxChange *c, struc
     if (!r) r = put_template(s, t->id, c->remove ? NULL : t, why);
     if (r < 0) return r;
     if (c->remove) return remove_unused_network(s, t->tenant);
-    if (t->incomplete || !*t->name) return 0;
+    if (t->capturing || !*t->name) return 0;
 
     for (size_t i = 0; !r && (other = rows_next(&s->sandbox_templates, &i));)
-        if (str_eq(other->name, t->name) && str_eq(other->tenant, t->tenant) &&
-            !other->incomplete && !str_eq(other->id, t->id))
+        if (str_eq(other->name, t->name) && str_eq(other->tenant, t->tenant) && !other->capturing &&
+            !str_eq(other->id, t->id))
             r = take_tags_from(s, other, t);
     return r;
 }
@@ -319,7 +319,7 @@ static int check_tenant_has_no_sandboxes(const struct state *s, const char *tena
     const bool has_builds = s->rules >= RULES_SANDBOX_RECIPES;
     for (size_t i = 0; (t = rows_next(&s->sandbox_templates, &i));) {
         /* A build that runs has a sandbox. One that has failed or never started goes with its tenant. */
-        if (!str_eq(t->tenant, tenant) || (has_builds && t->incomplete)) continue;
+        if (!str_eq(t->tenant, tenant) || (has_builds && t->capturing)) continue;
         return state_tenant_in_use(why, tenant, "sandbox templates", "sandbox template rm",
                                    has_builds && *t->name && !t->expires_unix_ms ? t->name : t->id);
     }

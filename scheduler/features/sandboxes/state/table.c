@@ -49,7 +49,7 @@ const Orlop__SandboxTemplate *sandbox_template_lookup(const struct state *s, con
                                                       const char *name, struct err *why) {
     const Orlop__SandboxTemplate *t;
     for (size_t i = 0; *name && (t = rows_next(&s->sandbox_templates, &i));)
-        if (str_eq(t->tenant, tenant) && !t->incomplete && template_is_called(t, name)) return t;
+        if (str_eq(t->tenant, tenant) && !t->capturing && template_is_called(t, name)) return t;
     (void) err_say(why, -ENOENT,
                    "no such template: %.64s; create it with `orlop sandbox template create`", name);
     return NULL;
@@ -140,9 +140,8 @@ int sandbox_check_saved_disk(const struct state *s, const char *tenant, const ch
 
 int sandbox_check_template(const struct state *s, const Orlop__SandboxTemplate *t,
                            struct err *why) {
-    int r = *t->snapshot && !t->incomplete
-                ? sandbox_check_saved_disk(s, t->tenant, t->snapshot, why)
-                : 0;
+    int r = *t->snapshot && !t->capturing ? sandbox_check_saved_disk(s, t->tenant, t->snapshot, why)
+                                          : 0;
     if (r != -ENODATA) return r;
     return err_say(why, r, "the saved disk of template %s is lost; create the template again",
                    *t->name ? t->name : t->id);
@@ -200,8 +199,8 @@ bool sandbox_snapshot_is_kept(const struct state *s, const Orlop__Snap *m) {
     const Orlop__Sandbox *sandbox = owner_in(&s->sandboxes, m->name);
     const Orlop__SandboxTemplate *t = sandbox_template_of_snapshot(s, m->name);
     if (t)
-        return s->rules >= RULES_SANDBOX_RECIPES && str_eq(t->snapshot, m->name) &&
-               !t->incomplete && !t->expires_unix_ms;
+        return s->rules >= RULES_SANDBOX_RECIPES && str_eq(t->snapshot, m->name) && !t->capturing &&
+               !t->expires_unix_ms;
     return sandbox && str_eq(sandbox_saved_files(sandbox), m->name) &&
            sandbox_tenant_keeps_files(s, sandbox->tenant);
 }
