@@ -37,7 +37,7 @@ void route_history_collect(void *history) {
 
 void route_history_start(struct route_history *h, struct core *core, struct meters *meters) {
     h->meters = meters;
-    h->collected_ms = clock_unix_ms();
+    h->started_ms = h->collected_ms = clock_unix_ms();
     h->store = core_require_alloc(
         metric_store_new(core, "routes", NODE_LIMIT_ROUTE_SERIES, route_history_collect, h));
 }

@@ -10,7 +10,7 @@
 struct route_history {
     struct metric_store *store; /* NULL: not started */
     struct meters *meters;
-    int64_t collected_ms;
+    int64_t started_ms, collected_ms;
 };
 
 void route_history_start(struct route_history *h, struct core *core, struct meters *meters);

@@ -147,6 +147,14 @@ static void respond_unless_arena_exhausted(struct bus_stream *s, const struct ar
         bus_respond_pb(s, m);
 }
 
+/* The last hour is only in memory, so the steps before this process began to count are unknown, not idle. */
+static void mark_measured_steps(const struct traffic *t, int64_t now_ms,
+                                protobuf_c_boolean ret[static REQUEST_STEPS]) {
+    const int64_t first_step = now_ms / REQUEST_STEP_MS - (REQUEST_STEPS - 1);
+    for (int i = 0; i < REQUEST_STEPS; i++)
+        ret[i] = t->pipe >= 0 && first_step + i >= t->history.started_ms / REQUEST_STEP_MS;
+}
+
 static void serve_stats(struct traffic *t, struct bus_stream *s, const uint8_t *body, size_t len) {
     SCOPED_ARENA(a, RESPONSE_BYTES);
     const Orlop__RouteStatsRequest *q =
@@ -160,8 +168,13 @@ static void serve_stats(struct traffic *t, struct bus_stream *s, const uint8_t *
         route_history_serve(&t->history, q, s);
         return;
     }
-    const Orlop__RouteStatsList m =
-        meters_stats(&t->meters, q->app, q->history ? q->now_unix_ms : 0, &a);
+    Orlop__RouteStatsList m = meters_stats(&t->meters, q->app, q->history ? q->now_unix_ms : 0, &a);
+    protobuf_c_boolean measured[REQUEST_STEPS];
+    if (q->history) {
+        mark_measured_steps(t, q->now_unix_ms, measured);
+        m.step_measured = measured;
+        m.n_step_measured = REQUEST_STEPS;
+    }
     respond_unless_arena_exhausted(s, &a, &m.base);
 }
 

@@ -80,13 +80,18 @@ static void add_history(struct route_sum *sum, const Orlop__RouteStats *m) {
     add_time_series(sum->steps->latency_ms, m->step_latency_sum_ms, m->n_step_latency_sum_ms);
 }
 
+/* An older node does not say which steps of its last hour it has measured, so all of them count. */
+static void add_measured_steps(struct stats_call *call, const Orlop__RouteStatsList *list) {
+    for (size_t i = 0; i < REQUEST_STEPS; i++)
+        call->measured[i] |= i < list->n_step_measured ? list->step_measured[i] : !call->request.hours;
+}
+
 static void on_node_stats(struct gather *g, const char *node, const void *message) {
     struct stats_call *call = g->ctx;
     const Orlop__RouteStatsList *list = message;
     /* An older node responds with its last hour. */
     if (list && call->request.hours && list->step_ms != call->window.step_ms) list = NULL;
-    for (size_t i = 0; list && i < list->n_step_measured && i < REQUEST_STEPS; i++)
-        call->measured[i] |= list->step_measured[i];
+    if (list) add_measured_steps(call, list);
     if (list && list->truncated) call->truncated = true;
     if (!list) call->missing[call->n_missing++] = arena_strdup(&g->arena, node);
     for (size_t i = 0; list && i < list->n_routes && !g->arena.exhausted; i++) {
@@ -129,9 +134,9 @@ static void respond_stats(struct gather *g) {
     if (call->request.hours) {
         m.step_ms = call->window.step_ms;
         m.first_unix_ms = call->window.first * SERIES_LONG_STEP_MS;
-        m.step_measured = call->measured;
-        m.n_step_measured = steps;
     }
+    m.step_measured = call->measured;
+    m.n_step_measured = steps;
     m.truncated = call->truncated;
     m.missing_nodes = call->missing;
     m.n_missing_nodes = call->n_missing;
