@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -18,7 +19,41 @@
 #include "proto/validate/source_settings.h"
 #include "redact.h"
 
-enum { JOB_MAX = 2 << 20, CHUNK_BYTES = 4096, ERROR_LINE_MAX = 300 };
+enum { JOB_MAX = 2 << 20, CHUNK_BYTES = 4096, ERROR_LINE_MAX = 300, PROGRESS_INTERVAL_MS = 500 };
+
+/* COMPLETE_LINES: leave out an unfinished line, which may end in the start of a value. The caller frees the result. */
+static char *redacted_log(struct source_worker *w, bool complete_lines) {
+    const char *text = buf_str(&w->log);
+    /* The cut may have left the end of a value, which redaction would not recognize. */
+    if (w->log_cut && w->job->variables) text += strcspn(text, "\n");
+    size_t len = strlen(text);
+    while (complete_lines && len && text[len - 1] != '\n') len--;
+    char *log = need(
+        mem_printf("%s%.*s", w->log_cut ? "[earlier output was dropped]\n" : "", (int) len, text));
+    redact_variables(log, w->job->variables);
+    str_make_printable(log, "\n\t");
+    return log;
+}
+
+/* The standard output is a memory file, and each result replaces the previous one. */
+static bool write_result(const Orlop__SourceResult *result) {
+    size_t len;
+    auto_free uint8_t *packed = need(pb_pack(&result->base, &len));
+    return fd_pwrite_all(STDOUT_FILENO, packed, len, 0) == 0 &&
+           ftruncate(STDOUT_FILENO, (off_t) len) == 0;
+}
+
+/* Writes a preliminary result, from which the scheduler serves the log of the running deployment. */
+static void publish_progress(struct source_worker *w) {
+    Orlop__SourceResult result = ORLOP__SOURCE_RESULT__INIT;
+    Orlop__SourceRun run = ORLOP__SOURCE_RUN__INIT;
+    auto_free char *log = redacted_log(w, true);
+    run.commit = w->commit;
+    run.log = log;
+    result.run = &run;
+    (void) write_result(&result); /* the final result reports a failure */
+    w->progress_due_ms = 0;
+}
 
 /* False: the output has ended. */
 static bool read_output(struct source_worker *w, int fd) {
@@ -28,6 +63,8 @@ static bool read_output(struct source_worker *w, int fd) {
     for (ssize_t i = 0; i < n; i++)
         if (!chunk[i] || chunk[i] == '\r') chunk[i] = ' ';
     ensure(buf_add(&w->log, chunk, (size_t) n) == 0);
+    if (w->commit && !w->progress_due_ms)
+        w->progress_due_ms = clock_mono_ms() + PROGRESS_INTERVAL_MS;
     if (w->log.len <= SOURCE_LOG_MAX) return true;
     const size_t excess = w->log.len - SOURCE_LOG_MAX;
     buf_consume(&w->log, excess);
@@ -41,9 +78,13 @@ static int collect_output_and_serve(struct source_worker *w, int output, int cha
                                     bool (*serve)(struct source_worker *w, int channel)) {
     struct pollfd fds[] = {{.fd = output, .events = POLLIN}, {.fd = channel, .events = POLLIN}};
     for (;;) {
-        const int64_t left_ms = w->deadline_ms - clock_mono_ms();
-        const int n = left_ms > 0 ? poll(fds, array_len(fds), (int) left_ms) : 0;
-        if (n == 0) return -ETIMEDOUT;
+        const int64_t now_ms = clock_mono_ms();
+        if (now_ms >= w->deadline_ms) return -ETIMEDOUT;
+        if (w->progress_due_ms && now_ms >= w->progress_due_ms) publish_progress(w);
+
+        const int64_t wake_ms =
+            w->progress_due_ms ? MIN(w->progress_due_ms, w->deadline_ms) : w->deadline_ms;
+        const int n = poll(fds, array_len(fds), (int) (wake_ms - now_ms));
         if (n < 0 && errno != EINTR) return -errno;
         if (n > 0 && fds[0].revents && !read_output(w, output)) return 0;
         if (n > 0 && fds[1].revents && !serve(w, channel)) fds[1].fd = -1;
@@ -94,17 +135,6 @@ char *worker_find_error_in_log(struct source_worker *w, const char *const words[
     return line;
 }
 
-static char *redacted_log(struct source_worker *w) {
-    const char *text = buf_str(&w->log);
-    /* The cut may have left the end of a value, which redaction would not recognize. */
-    if (w->log_cut && w->job->variables) text += strcspn(text, "\n");
-    auto_free char *log =
-        need(mem_printf("%s%s", w->log_cut ? "[earlier output was dropped]\n" : "", text));
-    redact_variables(log, w->job->variables);
-    str_make_printable(log, "\n\t");
-    return need(arena_strdup(&w->arena, log));
-}
-
 static int deploy(struct source_worker *w, Orlop__SourceResult *result, struct err *err) {
     static char rejected[] = "rejected";
     Orlop__SourceRun *run = need(arena_alloc(&w->arena, sizeof *run));
@@ -112,12 +142,14 @@ static int deploy(struct source_worker *w, Orlop__SourceResult *result, struct e
     run->commit = need(arena_alloc(&w->arena, sizeof *run->commit));
     orlop__commit__init(run->commit);
     run->result = rejected;
+    w->commit = run->commit;
     int r = git_check_out(w, run->commit, err);
     const bool unusable = r == -EFBIG;
     if (r == 0) r = deploy_checkout(w, run, err);
     if (r == -ESTALE) return r;
     if (r < 0) str_make_printable(run->error = need(arena_strdup(&w->arena, err->text)), "");
-    run->log = redacted_log(w);
+    auto_free char *log = redacted_log(w, false);
+    run->log = need(arena_strdup(&w->arena, log));
     run->variables_idx = w->job->variables ? w->job->variables->changed_idx : 0;
     if (w->job->promotion) {
         run->promoted_from = w->job->promotion->from_app;
@@ -148,7 +180,6 @@ int local_node_run_source_job(void) {
     Orlop__SourceResult result = ORLOP__SOURCE_RESULT__INIT;
     struct source_worker w = {0};
     struct err err = {0};
-    size_t len;
     (void) prctl(PR_SET_PDEATHSIG, SIGKILL);
     arena_init(&w.arena, 64 << 20);
     buf_init(&w.log, SOURCE_LOG_MAX + CHUNK_BYTES);
@@ -159,8 +190,7 @@ int local_node_run_source_job(void) {
         str_make_printable(err.text, "");
         result.error = err.text;
     }
-    auto_free uint8_t *packed = need(pb_pack(&result.base, &len));
-    const bool sent = w.job && fd_write_all(STDOUT_FILENO, packed, len) == 0;
+    const bool sent = w.job && write_result(&result);
     strv_fini(&w.unavailable.lfs_files);
     strv_fini(&w.unavailable.submodules);
     buf_fini(&w.log);

@@ -16,8 +16,10 @@ struct source_worker {
     struct arena arena;
     struct buf log; /* the end of what the jails have printed */
     bool log_cut;
-    size_t step_start;   /* where the output of the last jail begins in the log */
-    int64_t deadline_ms; /* monotonic */
+    size_t step_start;       /* where the output of the last jail begins in the log */
+    int64_t deadline_ms;     /* monotonic */
+    Orlop__Commit *commit;   /* of a deployment; NULL in a poll */
+    int64_t progress_due_ms; /* monotonic: when to publish the log's new output; 0: there is none */
     struct unavailable unavailable;
 };
 

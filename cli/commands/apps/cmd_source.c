@@ -234,8 +234,10 @@ static void print_commit_deploy_log(Orlop__SourceRun *m) {
 static int source_logs(struct cli *cli, int argc, char **argv) {
     Orlop__SourceListRequest q = ORLOP__SOURCE_LIST_REQUEST__INIT;
     uint32_t revision = 0;
+    bool running = false;
     const struct opt opts[] = {
         {0, "revision", "N", OPT_NUMBER, &revision, "of this revision (default: the last commit)"},
+        {0, "running", NULL, OPT_FLAG, &running, "of the deployment in progress, so far"},
         {0}};
     auto_args struct args args = {0};
     auto_client struct client *c = NULL;
@@ -249,13 +251,16 @@ static int source_logs(struct cli *cli, int argc, char **argv) {
     if (r) return r;
     for (size_t i = 0; i < all->n_runs; i++) {
         Orlop__SourceRun *m = all->runs[i];
+        if (str_eq(m->result, "running") != running) continue;
         if (!m->commit || (revision && (m->revision != revision || !str_eq(m->result, "deployed"))))
             continue;
         print_commit_deploy_log(m);
         return EXIT_OK;
     }
     return cli_fail(EXIT_NOT_FOUND, "the source of %s has no log%s", q.app,
-                    revision ? " of that revision" : " yet");
+                    running    ? " of a running deployment"
+                    : revision ? " of that revision"
+                               : " yet");
 }
 
 /* --- keys ------------------------------------------------------------------------------------ */

@@ -80,8 +80,15 @@ static void source_logs(struct sched *s, struct bus_stream *stream, const Protob
         find_source(s, stream, ((const Orlop__SourceListRequest *) (const void *) req)->app);
     Orlop__SourceRuns runs = ORLOP__SOURCE_RUNS__INIT;
     if (!m) return;
-    runs.runs = m->runs;
-    runs.n_runs = m->n_runs;
+    SCOPED_ARENA(a, (size_t) 8 * SOURCE_RESULT_MAX);
+    runs.runs = arena_alloc(&a, (m->n_runs + 1) * sizeof *runs.runs);
+    if (!runs.runs) {
+        bus_fail(stream, -ENOMEM, "out of memory");
+        return;
+    }
+    Orlop__SourceRun *running = poller_running_deployment(s, m, &a);
+    if (running) runs.runs[runs.n_runs++] = running;
+    for (size_t i = 0; i < m->n_runs; i++) runs.runs[runs.n_runs++] = m->runs[i];
     bus_respond_pb(stream, &runs.base);
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* The worker reads a SourceJob from its standard input, and writes a SourceResult to its standard output. Both are
- * memory files, so no secret is in its arguments or environment, and nothing has to be read while it runs. */
+ * memory files, so no secret is in its arguments or environment, and nothing has to be read while it runs. Until a
+ * deployment ends, the output has a preliminary result with its log. */
 #include "job.h"
 
 #include <errno.h>
@@ -31,6 +32,7 @@ struct source_job {
     void (*done)(void *ctx, Orlop__SourceResult *result);
     void *ctx;
     uint64_t changed_idx;
+    int64_t started_unix_ms;
     struct bus_peer peer;
     struct bus_listener *listener; /* NULL for a poll */
     int directory, output;
@@ -168,6 +170,24 @@ static Orlop__SourceResult *read_result(int output, struct arena *a) {
     return len > 0 ? arena_unpack(a, &orlop__source_result__descriptor, data, (size_t) len) : NULL;
 }
 
+Orlop__SourceRun *source_job_progress(const struct source_job *j, struct arena *a) {
+    static char running[] = "running";
+    const Orlop__SourceResult *result = read_result(j->output, a);
+    const Orlop__SourceRun *written = result ? result->run : NULL;
+    Orlop__SourceRun *run = arena_alloc(a, sizeof *run);
+    if (!run) return NULL;
+    orlop__source_run__init(run);
+    run->result = running;
+    run->time_unix_ms = j->started_unix_ms;
+    if (!written) return run;
+
+    /* A read during the worker's write can mix two versions of the log, and split a character. */
+    run->commit = written->commit;
+    run->log = written->log;
+    if (*run->log) str_make_printable(run->log, "\n\t");
+    return run;
+}
+
 static void on_exit_of_worker(void *ctx, int status) {
     struct source_job *j = ctx;
     const struct source_job was = *j;
@@ -194,6 +214,7 @@ int source_job_start(struct sched *s, const struct source_job_options *o, struct
                              .done = o->done,
                              .ctx = o->ctx,
                              .changed_idx = o->source->changed_idx,
+                             .started_unix_ms = sched_now_ms(s),
                              .directory = -1,
                              .output = -1};
     int r = start_worker(j, o, err);

@@ -22,6 +22,8 @@ struct source_job_options {
 
 must_use int source_job_start(struct sched *s, const struct source_job_options *o,
                               struct source_job **ret, struct err *err);
+/* The deployment so far, as a run in A with the result "running". Its commit may be absent. NULL: A is exhausted. */
+Orlop__SourceRun *source_job_progress(const struct source_job *j, struct arena *a);
 /* Kills the worker and frees J, which may be NULL. */
 void source_job_cancel(struct source_job *j);
 

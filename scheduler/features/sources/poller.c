@@ -180,6 +180,12 @@ struct poller_jobs poller_jobs_of(const struct sched *s, const Orlop__StoredSour
     return jobs;
 }
 
+Orlop__SourceRun *poller_running_deployment(const struct sched *s, const Orlop__StoredSource *m,
+                                            struct arena *a) {
+    const struct watch *w = current_watch(s, m);
+    return is_deploying(w, DEPLOYING) && w->job ? source_job_progress(w->job, a) : NULL;
+}
+
 /* A failed poll or deployment is repeated in the next cycle that may do so. 0: none is waiting. */
 static int64_t retry_unix_ms(struct sched *s, const struct watch *w) {
     if (!w || w->phase != IDLE || !*w->error) return 0;

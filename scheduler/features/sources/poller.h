@@ -34,6 +34,10 @@ struct poller_jobs {
 };
 struct poller_jobs poller_jobs_of(const struct sched *s, const Orlop__StoredSource *m);
 
+/* As source_job_progress(); NULL also if M is not deploying. */
+Orlop__SourceRun *poller_running_deployment(const struct sched *s, const Orlop__StoredSource *m,
+                                            struct arena *a);
+
 struct source_info_storage {
     Orlop__SourceRun last;
     char detail[ERR_TEXT_MAX];
