@@ -21,7 +21,7 @@ copy=$(mktemp -d)
 trap 'rm -rf "$copy"' EXIT
 cp -r cli/dashboard/src cli/dashboard/tsconfig.json tests/page/model.test.mjs "$copy" && cd "$copy" || exit 1
 ln -s "$www/../node_modules" .
-node "$tree/cli/dashboard/tools/types.mjs" "$tree"/proto/schema/{manifest,agent,api,http,metrics,problems,snapshot,snapshot_api,backup,data,history,traffic,sandbox,source,team,variables}.proto >src/link/messages.d.ts || exit 1
+node "$tree/cli/dashboard/tools/types.mjs" "$tree"/proto/schema/{manifest,agent,api,http,metrics,problems,snapshot,snapshot_api,backup,data,history,traffic,sandbox,source,preview,sso,team,variables}.proto >src/link/messages.d.ts || exit 1
 "$tools/.bin/tsc" || wrong "tsc"
 node_modules/.bin/esbuild model.test.mjs --bundle --platform=node --format=esm --log-level=error --outfile=test.mjs &&
     node test.mjs >said || wrong "tests/page/model.test.mjs: $(cat said)"

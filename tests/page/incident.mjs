@@ -66,6 +66,7 @@ async function readItsLogs() {
   await follow(revision(BAD), "Logs");
   await see(log, "shop-web-1 (rev 2)");
   await page.getByRole("searchbox").fill("checkout");
+  await page.getByLabel("Context").selectOption("0");
   await see(page, /^20 lines found/);
   const [download] = await Promise.all([page.waitForEvent("download"), press(page, "Download")]);
   assert.equal(download.suggestedFilename(), "shop-rev2.log");

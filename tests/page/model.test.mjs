@@ -3,9 +3,12 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { bytes, naturally, number } from "./src/model/format";
-import { logSearch } from "./src/model/history";
+import { logFilter, logSearch, trafficSeries } from "./src/model/history";
 import { LINES_MAX, withLines } from "./src/model/lines";
+import { incidentsOf, withResolvedRuns } from "./src/model/problems";
 import { composeFiles, ofFolder, withFiles } from "./src/model/project";
+import { promotionsOf } from "./src/model/promotion";
+import { operates } from "./src/model/rights";
 import { lagOf, ofApp, ofContainer, ofNode, ofService, remedies, summarize } from "./src/model/status";
 
 const given = (files) =>
@@ -94,4 +97,62 @@ test("a log search has valid times, whatever the address contains", () => {
 test("the lag of a standby is rounded up, and an unknown lag is not 0", () => {
   assert.equal(lagOf({ lag_known: true, lag_ms: 61_001 }), "62 s");
   assert.equal(lagOf({ lag_known: false, lag_ms: 0 }), "unknown");
+});
+
+test("a developer operates the listed apps, their previews and the variables of those", () => {
+  const previews = [
+    { app: "shop-pr-1", original: "shop" },
+    { app: "blog-pr-1", original: "blog" },
+  ];
+  const names = ["shop", "shop-pr-1", "shop.previews", "shop-admin", "blog", "blog-pr-1", "blog.previews"];
+  const operated = (role) => names.filter((app) => operates({ role, apps: ["shop"] }, app, previews));
+  assert.deepEqual(["developer", "viewer", "admin"].map(operated), [names.slice(0, 3), [], names]);
+});
+
+test("problems are grouped under their first cause, and none is hidden", () => {
+  const problem = (code, app, service, node, cause = "") => ({ code, tenant: "", app, service, node, cause });
+  const down = problem("node.down", "", "", "m1");
+  const db = problem("service.down", "shop", "db", "", "node.down///m1");
+  const web = problem("route.errors", "shop", "web", "", "service.down/shop/db/");
+  const orphan = problem("service.down", "blog", "db", "", "node.down///m2");
+  const cycle = [problem("a", "x", "one", "", "b/x/two/"), problem("b", "x", "two", "", "a/x/one/")];
+  assert.deepEqual(
+    [...incidentsOf([web, orphan, down, db, ...cycle]).values()],
+    [{ problems: [down], effects: [web, db] }, ...[orphan, ...cycle].map((p) => ({ problems: [p], effects: [] }))],
+  );
+  assert.deepEqual(remedies({ good_revision: 2, problems: [web] }, { revision: 3 }, []), []);
+});
+
+test("a job's failed run stays red only until a later run completes", () => {
+  const run = (service, state, ended_unix_ms) => ({ app: "shop", service, state, ended_unix_ms });
+  const runs = ["report", "web"].flatMap((s) => [run(s, "failed", 1), run(s, "complete", 2), run(s, "failed", 3)]);
+  const tones = withResolvedRuns(runs, new Set(["shop/report"])).map((c) => ofContainer(c).tone);
+  assert.deepEqual(tones, ["idle", "idle", "bad", "bad", "idle", "bad"]);
+});
+
+test("promotions stay within a repository, and go to production first", () => {
+  const source = (app, url, promote_only, app_revision = 1) => ({ app, app_revision, settings: { url, promote_only } });
+  const sources = [
+    source("test", "https://git.test/acme/shop", false, 0),
+    source("staging", "https://git.test/acme/shop.git", false),
+    source("prod", "git@git.test:acme/shop.git", true),
+    source("blog", "https://git.test/acme/blog.git", true),
+  ];
+  const offered = (app) => promotionsOf(app, sources).map((p) => `${p.from_app}>${p.app}`);
+  assert.deepEqual(offered("staging"), ["staging>prod", "staging>test", "prod>staging"]);
+  assert.deepEqual([offered("prod")[0], offered("blog"), offered("other")], ["staging>prod", [], []]);
+});
+
+test("a step that was not measured is a gap, not zero", () => {
+  const routes = [{ step_requests: [0, 0, 2, 9], step_errors: [], step_latency_sum_ms: [] }];
+  const { requests } = trafficSeries({ routes, step_ms: 1000, step_measured: [false, true, true, true] });
+  assert.deepEqual(requests, [-1, 0, 2]);
+});
+
+test("a log search has a valid context, whatever the address contains", () => {
+  assert.deepEqual(
+    ["", "0", "999", "-1", "x"].map((lines) => logFilter("error", lines).after),
+    [10, 0, 100, 10, 10],
+  );
+  assert.deepEqual(logFilter("", "5"), {});
 });

@@ -9,13 +9,20 @@ import "./style/views.css";
 import { render } from "preact";
 import { call, textOf } from "./link/api";
 import { refusal, signIn, token } from "./link/session";
+import { finishSignIn } from "./link/sso";
+import { sentence } from "./model/format";
 import { replacePlace } from "./model/location";
 import { useValue } from "./model/value";
 import { tell } from "./parts/action";
 import { Frame } from "./views/frame";
 import { Login } from "./views/login";
 
-/** The link of `orlop dashboard` counts once, and is not to stay in the browser's history. */
+function reportLoginFailure(text: string) {
+  if (token.get()) tell(`${sentence(text)} You are still logged in.`, true);
+  else refusal.set(text);
+}
+
+/** The link of `orlop dashboard` works once, and must not stay in the browser's history. */
 async function takeLink() {
   const link = location.hash.match(/^#login=(.*)/)?.[1];
   if (!link) return;
@@ -23,8 +30,16 @@ async function takeLink() {
   try {
     signIn((await call("login", { link })).token);
   } catch (error) {
-    if (token.get()) tell(`Cannot use the login link: ${textOf(error)}. You are still logged in.`, true);
-    else refusal.set(textOf(error));
+    reportLoginFailure(token.get() ? `cannot use the login link: ${textOf(error)}` : textOf(error));
+  }
+}
+
+async function takeProviderRedirect() {
+  try {
+    const session = await finishSignIn();
+    if (session) signIn(session);
+  } catch (error) {
+    reportLoginFailure(`cannot sign in: ${textOf(error)}`);
   }
 }
 
@@ -34,5 +49,6 @@ function Page() {
 }
 
 addEventListener("hashchange", takeLink);
+await takeProviderRedirect();
 await takeLink();
 render(<Page />, document.body);

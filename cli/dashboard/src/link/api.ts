@@ -8,6 +8,9 @@ export type Issue = M.DeployIssue;
 interface Methods {
   login: [M.LoginRequest, M.TokenAnswer];
   logout: [M.Empty, M.Empty];
+  "sign-in-start": [M.SignInStartRequest, M.SignInStart];
+  "sign-in": [M.SignInRequest, M.TokenAnswer];
+  "context-invite": [M.Empty, M.ContextInvitation];
   whoami: [M.Empty, M.TokenInfo];
   deploy: [M.DeployRequest, M.DeployAnswer];
   rollback: [M.RollbackRequest, M.RollbackAnswer];
@@ -32,12 +35,19 @@ interface Methods {
   "job-list": [M.JobListRequest, M.JobListAnswer];
   "job-run": [M.JobRunRequest, M.JobRunAnswer];
   "node-mode": [M.NodeModeRequest, M.WriteAnswer];
+  "preview-close": [M.PreviewRequest, M.WriteAnswer];
+  "preview-configure": [M.PreviewConfigureRequest, M.WriteAnswer];
+  "preview-list": [M.PreviewListRequest, M.PreviewList];
   "route-list": [M.RouteListRequest, M.RouteListAnswer];
   "route-stats": [M.RouteStatsRequest, M.RouteStatsList];
   "snapshot-list": [M.SnapListRequest, M.SnapListAnswer];
+  "source-add": [M.SourceAddRequest, M.WriteAnswer];
   "source-change": [M.SourceChangeRequest, M.WriteAnswer];
+  "source-key": [M.SourceKeyRequest, M.SourceKey];
   "source-list": [M.SourceListRequest, M.SourceList];
   "source-logs": [M.SourceListRequest, M.SourceRuns];
+  "source-promote": [M.SourcePromoteRequest, M.WriteAnswer];
+  "source-promote-plan": [M.SourcePromoteRequest, M.PromotionPlan];
   "source-sync": [M.SourceSyncRequest, M.SourceInfo];
   "task-inspect": [M.TaskInspectRequest, M.TaskInspectAnswer];
   "tenant-list": [M.TenantListRequest, M.TenantListAnswer];
@@ -50,7 +60,9 @@ interface Methods {
 }
 
 export type Method = keyof Methods;
-export type Question<K extends Method> = Partial<Methods[K][0]>;
+/** A request may omit any field, also in nested messages. */
+type Optional<T> = { [F in keyof T]?: T[F] extends object | undefined ? Optional<NonNullable<T[F]>> : T[F] };
+export type Question<K extends Method> = Optional<Methods[K][0]>;
 export type Answer<K extends Method> = Methods[K][1];
 
 /** Orlop has answered, with no. */
@@ -66,21 +78,24 @@ export class Refused extends Error {
 
 export const textOf = (error: unknown) => (error instanceof Refused ? error.message : "Orlop is not responding");
 
+/** These need no token, and their 401 does not end the current session. */
+const OPEN = ["login", "sign-in-start", "sign-in"];
+
 export async function post(method: string, body: object, signal?: AbortSignal, own = false): Promise<Response> {
   const sent = token.get();
   const headers = new Headers({ "Content-Type": "application/json" });
-  if (sent && method !== "login") headers.set("Authorization", `Bearer ${sent}`);
+  if (sent && !OPEN.includes(method)) headers.set("Authorization", `Bearer ${sent}`);
   if (actsFor && !own) headers.set("Orlop-Tenant", actsFor);
   const response = await fetch(`api/v1/${method}`, { method: "POST", headers, body: JSON.stringify(body), signal });
   if (response.ok) return response;
   const said = await response.json().catch(() => ({}));
   const refused = new Refused(said.error?.message ?? `HTTP ${response.status}`, response.status, said.issues);
-  if (refused.status === 401 && method !== "login" && sent === token.get()) signOut(refused.message);
+  if (refused.status === 401 && !OPEN.includes(method) && sent === token.get()) signOut(refused.message);
   throw refused;
 }
 
-/** These are about who asks, whomever that one acts for. */
-const OWN: Method[] = ["login", "logout", "whoami", "tenant-list", "user-list", "user-revoke"];
+/** These concern the user, not the selected tenant. */
+const OWN = [...OPEN, "logout", "context-invite", "whoami", "tenant-list", "user-list", "user-revoke"];
 
 export async function call<K extends Method>(method: K, body: Question<K>, signal?: AbortSignal): Promise<Answer<K>> {
   return (await post(method, body, signal, OWN.includes(method))).json();

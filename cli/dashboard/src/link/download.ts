@@ -22,7 +22,7 @@ function save(name: string, parts: string[]) {
 }
 
 /** Returns a message for the user. If logs are missing, both it and the end of the file say so. */
-export async function downloadLogs(name: string, request: Partial<LogsRequest>, matches: (line: LogLine) => boolean) {
+export async function downloadLogs(name: string, request: Partial<LogsRequest>) {
   const parts: string[] = [];
   const notes: string[] = [];
   const stop = new AbortController();
@@ -30,7 +30,7 @@ export async function downloadLogs(name: string, request: Partial<LogsRequest>, 
   try {
     await read("logs", request, stop.signal, (batch) => {
       notes.push(...batch.notes);
-      for (const text of batch.lines.filter(matches).map(format)) {
+      for (const text of batch.lines.map(format)) {
         size += text.length;
         if (size > SIZE_MAX) throw new Refused("truncated at 64 MiB; select a shorter period or use orlop logs", 413);
         parts.push(text);

@@ -16,6 +16,8 @@ const FAILED_MS = 5000;
 export function useRepeated<T>(subject: string, get: (signal: AbortSignal) => Promise<T>, everyMs: number, news = "") {
   const [state, setState] = useState<Asked<T> & { subject: string }>({ subject });
   const hurry = useRef(() => {});
+  const interval = useRef(everyMs);
+  interval.current = everyMs;
   useEffect(() => {
     const over = new AbortController();
     let due = 0;
@@ -23,7 +25,7 @@ export function useRepeated<T>(subject: string, get: (signal: AbortSignal) => Pr
     async function look() {
       if (busy || Date.now() < due || document.hidden) return;
       busy = true;
-      due = Date.now() + everyMs;
+      due = Date.now() + interval.current;
       const asked = await get(over.signal).then(
         (answer) => ({ answer, error: undefined }),
         (error) => ({ error: textOf(error) }),

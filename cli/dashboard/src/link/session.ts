@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // The login session. The token is not a cookie, which prevents cross-site request forgery.
+import { operates, ownApps, writesAll } from "../model/rights";
 import { Value } from "../model/value";
-import type { TokenInfo } from "./messages";
+import type { Preview, TokenInfo } from "./messages";
 
 export const token = new Value(localStorage.getItem("token") ?? "");
 export const me = new Value<TokenInfo | undefined>(undefined);
+/** All previews, because the rights to a preview are those to its original app. */
+export const previews = new Value<Preview[]>([]);
 /** Why the page asks for a token. */
 export const refusal = new Value("");
 /** The tenant whom an administrator acts for, in this tab. */
@@ -31,6 +34,9 @@ export function actFor(tenant: string, page = "#/") {
   location.reload();
 }
 
-export const mayWrite = () => me.get()?.role === "admin" || me.get()?.role === "tenant";
+export const isAdmin = () => me.get()?.role === "admin";
+export const mayWrite = () => writesAll(me.get());
+export const mayOperate = (app: string) => operates(me.get(), app, previews.get());
+export const mayDeploy = () => mayWrite() || ownApps(me.get()).length > 0;
 /** Nodes and images are no tenant's. */
 export const seesNodes = () => !actsFor && !me.get()?.tenant;

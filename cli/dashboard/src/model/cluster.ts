@@ -3,9 +3,10 @@
 import type * as M from "../link/messages";
 import { follow } from "../link/stream";
 import { naturally } from "./format";
+import { keyOf, subjectOf, withResolvedRuns } from "./problems";
 import { Value } from "./value";
 
-export type Container = M.OverviewContainer;
+export type Container = M.OverviewContainer & { resolved?: boolean };
 export type Service = M.ServiceStatus & { app: string; image: string; problems?: M.Problem[] };
 export type Node = M.NodeInfo & { problems?: M.Problem[] };
 
@@ -81,7 +82,7 @@ function take(rows: ReturnType<typeof noRows>, news: M.Overview) {
     if (status) rows.service.put(`${app}/${status.service}`, { ...status, app, image });
   for (const p of news.problems)
     rows.problem.put(
-      `${p.code}/${appOf(p)}/${p.service}/${p.node}${p.limit && `/${p.limit}`}`,
+      `${keyOf(p)}${p.limit && `/${p.limit}`}`,
       p,
       `${p.severity} ${p.app ? 1 : 0} ${subjectOf(p)} ${p.code} ${p.limit}`,
     );
@@ -92,21 +93,19 @@ function take(rows: ReturnType<typeof noRows>, news: M.Overview) {
   }
 }
 
-const appOf = (p: M.Problem) => (p.tenant ? `${p.tenant}@${p.app}` : p.app);
-export const subjectOf = (p: M.Problem) => p.node || `${appOf(p)}/${p.service}`;
-
 function clusterOf({ app, service, node, container, tenantContainer, problem }: ReturnType<typeof noRows>): Cluster {
   const problems = isOfTenant(node) ? problem.list().map((p) => ({ ...p, tenant: "" })) : problem.list();
   const bySubject = groupBy(problems, subjectOf);
-  const withProblems = <T>(rows: T[], keyOf: (row: T) => string) =>
-    problems.length ? rows.map((row) => ({ ...row, problems: bySubject.get(keyOf(row)) ?? [] })) : rows;
+  const withProblems = <T>(rows: T[], subject: (row: T) => string) =>
+    problems.length ? rows.map((row) => ({ ...row, problems: bySubject.get(subject(row)) ?? [] })) : rows;
   const services = withProblems(service.list(), (s) => `${s.app}/${s.service}`);
+  const jobs = new Set(services.filter((s) => s.schedule).map((s) => `${s.app}/${s.service}`));
   const nodes = withProblems(node.list(), (n) => n.name);
   return {
     apps: app.list(),
     services,
     nodes,
-    containers: container.list(),
+    containers: withResolvedRuns(container.list(), jobs),
     tenantContainers: tenantContainer.list(),
     problems,
   };

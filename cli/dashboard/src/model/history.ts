@@ -61,3 +61,13 @@ export function logSearch({ period, since, until, revision }: LogPeriod, now: nu
     revision: (period && Number(revision)) || 0,
   };
 }
+
+const CONTEXT_DEFAULT = 10;
+const CONTEXT_MAX = 100;
+
+/** The nodes filter the lines. CONTEXT is the number of lines around a match, from the address. */
+export function logFilter(search: string, context: string): Partial<LogsRequest> {
+  if (!search) return {};
+  const lines = /^\d+$/.test(context) ? Math.min(Number(context), CONTEXT_MAX) : CONTEXT_DEFAULT;
+  return { grep: search, ignore_case: true, before: lines, after: lines };
+}

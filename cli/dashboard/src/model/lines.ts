@@ -11,6 +11,10 @@ export interface Line {
   unixMs: number;
   stderr: boolean;
   text: string;
+  /** In a search: it is only near a match. */
+  context: boolean;
+  /** In a search: lines of its container were omitted before it. */
+  afterGap: boolean;
   /** Its end is still to come. */
   open: boolean;
 }
@@ -27,7 +31,7 @@ export const labelOf = (line: Line | LogLine) => (line.replaced ? `${line.name} 
 
 export function withLines(old: Line[], more: LogLine[]): Line[] {
   const lines = [...old];
-  for (const { task, name, revision, replaced, stream, text, time_unix_ns } of more) {
+  for (const { task, name, revision, replaced, stream, text, time_unix_ns, context, after_gap } of more) {
     const last = lines.at(-1);
     const stderr = stream === 2;
     const open = !text.endsWith("\n");
@@ -43,6 +47,8 @@ export function withLines(old: Line[], more: LogLine[]): Line[] {
         replaced,
         stderr,
         open,
+        context,
+        afterGap: after_gap,
         unixMs: time_unix_ns / 1e6,
         text: bounded(printable(text)),
       });

@@ -12,13 +12,14 @@ export interface Status {
 export type Remedy = "rollback" | "restart" | "scale";
 
 const is = (tone: Tone, word: string): Status => ({ tone, word });
+export const NOT_DEPLOYED = is("idle", "not deployed");
 export const isUnhealthy = ({ tone }: Status) => tone === "bad" || tone === "warn";
 export const hasEnded = (c: Container) => ["complete", "failed", "shutdown", "rejected", "orphaned"].includes(c.state);
 
 function ofEnded(c: Container) {
   if (c.stopped || c.state === "shutdown") return is("idle", "stopped");
   if (c.state === "complete") return is("idle", "completed");
-  return is("bad", c.exit_known ? `exited (${c.exit_code})` : c.state);
+  return is(c.resolved ? "idle" : "bad", c.exit_known ? `exited (${c.exit_code})` : c.state);
 }
 
 export function ofContainer(c: Container): Status {
@@ -81,6 +82,7 @@ export function summarize(statuses: Status[]) {
 
 /** The likeliest first. What is blocked is mended at the service that it waits for. */
 export function remedies(s: Service, app: AppSummary, containers: Container[]): Remedy[] {
+  if (s.problems?.length && s.problems.every(({ cause }) => cause)) return []; // the remedy is that of the cause
   if (s.good_revision) return ["rollback"];
   if (!s.failed || s.blocked) return [];
   const first = containers.some((c) => c.state === "pending") ? "scale" : "restart";
@@ -94,3 +96,23 @@ export function lagOf({ lag_known, lag_ms }: StandbyStatus) {
   if (!lag_known) return "unknown";
   return lag_ms < 600_000 ? `${Math.ceil(lag_ms / 1000)} s` : span(lag_ms);
 }
+
+const SOURCE_TONES: Record<string, Tone> = {
+  current: "good",
+  deployed: "good",
+  checking: "busy",
+  deploying: "busy",
+  running: "busy",
+  waiting: "busy",
+  "rolling-out": "busy",
+  degraded: "bad",
+  changed: "warn",
+  "old-image": "warn",
+  rejected: "bad",
+  failed: "bad",
+  "rollout-failed": "bad",
+  stale: "warn",
+};
+
+/** For the state of a source, or the result of one of its runs. */
+export const ofSource = (word: string) => is(SOURCE_TONES[word] ?? "idle", word);

@@ -3,7 +3,7 @@
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { Refused } from "../link/api";
-import { mayWrite } from "../link/session";
+import { mayOperate, mayWrite } from "../link/session";
 import { lost } from "../model/cluster";
 import { sentence } from "../model/format";
 import { useValue, Value } from "../model/value";
@@ -11,6 +11,10 @@ import { useValue, Value } from "../model/value";
 export interface Action {
   verb: string;
   subject: string;
+  /** The button's text, if the verb alone is unclear. */
+  label?: string;
+  /** The app whose developers may do this. Without it, only administrators and tenants may. */
+  app?: string;
   /** What follows from it. With this, people are asked first. */
   question?: string;
   fields?: ComponentChildren;
@@ -35,7 +39,7 @@ export const failureOf = (error: unknown) =>
 /** Viewers get none; while what is shown is old, nobody acts on it. */
 export function ActionButton({ action, first }: { action: Action; first?: boolean }) {
   const old = useValue(lost);
-  if (!mayWrite()) return null;
+  if (!(action.app ? mayOperate(action.app) : mayWrite())) return null;
   function press() {
     if (action.question) asked.set(action);
     else action.run(new FormData()).then(tell, (error) => tell(failureOf(error), true));
@@ -44,11 +48,11 @@ export function ActionButton({ action, first }: { action: Action; first?: boolea
     <button
       type="button"
       class={first ? "button first" : "button"}
-      aria-label={`${action.verb} ${action.subject}`}
+      aria-label={action.label ?? `${action.verb} ${action.subject}`}
       disabled={!!old}
       onClick={press}
     >
-      {action.verb}
+      {action.label ?? action.verb}
     </button>
   );
 }

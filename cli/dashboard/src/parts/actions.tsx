@@ -14,7 +14,7 @@ function life(verb: LifeVerb, does: string, app: string, name?: string) {
     const n = answer.containers.length + answer.unlisted;
     return n ? `${subject}: ${does} ${count(n, "container")}` : `${subject}: nothing to do`;
   }
-  return { subject, run };
+  return { subject, app, run };
 }
 
 export const start = (app: string, name?: string): Action => ({
@@ -43,6 +43,7 @@ export const unpause = (app: string, name: string): Action => ({
 export const scale = ({ app, service, replicas }: Service): Action => ({
   verb: "Scale",
   subject: service,
+  app,
   question: `It has ${count(replicas, "replica")}. Scaling down removes the excess replicas.`,
   fields: (
     <label class="field">
@@ -60,6 +61,7 @@ export const scale = ({ app, service, replicas }: Service): Action => ({
 export const runJob = ({ app, service }: Service): Action => ({
   verb: "Run",
   subject: service,
+  app,
   question: "The job runs once, now, regardless of its schedule.",
   run: async () => `${service}: created run ${(await call("job-run", { app, service })).name}`,
 });

@@ -13,6 +13,7 @@ function decide(app: string, { service, revision, old_revision }: CanaryInfo, ac
   return {
     verb: promotes ? "Promote" : "Abort",
     subject: `the canary of ${service}`,
+    app,
     question: `Revision ${promotes ? revision : old_revision} will serve all requests.`,
     danger: !promotes,
     async run() {

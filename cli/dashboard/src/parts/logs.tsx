@@ -4,10 +4,10 @@ import type { ComponentChildren } from "preact";
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { textOf } from "../link/api";
 import { downloadLogs } from "../link/download";
-import type { LogBatch, LogLine, LogsRequest } from "../link/messages";
+import type { LogBatch, LogsRequest } from "../link/messages";
 import { follow, read } from "../link/stream";
-import { clock, count, matcher, moment, number, sentence } from "../model/format";
-import { type LogPeriod, logSearch } from "../model/history";
+import { clock, count, moment, number, sentence } from "../model/format";
+import { type LogPeriod, logFilter, logSearch } from "../model/history";
 import { LINES_MAX, type Line, labelOf, withLines } from "../model/lines";
 import { useQuery } from "../model/location";
 import type { Status } from "../model/status";
@@ -15,6 +15,7 @@ import { tell } from "./action";
 import { Choice, Failure, Search, State } from "./basics";
 
 interface Props {
+  /** "": all apps. */
   app: string;
   /** A service or a container; "": all of the app. */
   of: string;
@@ -40,14 +41,17 @@ const PERIODS: [string, string][] = [
   ["custom", "Custom period"],
 ];
 
+const CONTEXTS: [string, string][] = [
+  ["0", "Only matching lines"],
+  ["", "10 lines of context"],
+  ["30", "30 lines of context"],
+  ["100", "100 lines of context"],
+];
+
+type Request = Partial<LogsRequest>;
 type Update = (change: (old: Heard) => Partial<Heard>) => void;
 
-function lineMatcher(search: string) {
-  const matches = matcher(search);
-  return (line: Line | LogLine) => matches(`${labelOf(line)} ${line.text}`);
-}
-
-function followLive(request: Partial<LogsRequest>, update: Update) {
+function followLive(request: Request, update: Update) {
   return follow("logs", request, {
     opened: () => update(() => ({ lines: [], state: { tone: "good", word: "following" }, trouble: "" })),
     data: ({ lines, notes }) =>
@@ -58,16 +62,14 @@ function followLive(request: Partial<LogsRequest>, update: Update) {
   });
 }
 
-/** Filters lines as they arrive, so that the search covers the whole period, however long. */
-function searchPast(request: Partial<LogsRequest>, search: string, update: Update) {
+function searchPast(request: Request, update: Update) {
   const stop = new AbortController();
   const notes: string[] = [];
   let found = 0;
   function receive(batch: LogBatch) {
-    const lines = batch.lines.filter(lineMatcher(search));
-    found += lines.length;
+    found += batch.lines.filter(({ context }) => !context).length;
     notes.push(...batch.notes);
-    update((old) => ({ lines: withLines(old.lines, lines) }));
+    update((old) => ({ lines: withLines(old.lines, batch.lines) }));
   }
   async function run() {
     try {
@@ -78,16 +80,13 @@ function searchPast(request: Partial<LogsRequest>, search: string, update: Updat
     const state: Status = { tone: notes.length ? "warn" : "idle", word: `${count(found, "line")} found` };
     if (!stop.signal.aborted) update(() => ({ state, trouble: notes.join("; ") }));
   }
-  const timer = setTimeout(run, TYPING_MS);
-  return () => {
-    clearTimeout(timer);
-    stop.abort();
-  };
+  void run();
+  return () => stop.abort();
 }
 
-const selection = ({ app, of }: Props) => ({ app, services: of ? [of] : [] });
+const selection = ({ app, of }: Props): Request => (app ? { app, services: of ? [of] : [] } : { all_apps: true });
 
-function useLines(props: Props, when: LogPeriod, search: string) {
+function useLines(props: Props, when: LogPeriod, filter: Request) {
   const start: Heard = { lines: [], state: { tone: "busy", word: when.period ? "searching" : "connecting" } };
   const [shown, setShown] = useState(start);
   useEffect(() => {
@@ -102,14 +101,19 @@ function useLines(props: Props, when: LogPeriod, search: string) {
     };
     setShown(start);
     const tail = Math.ceil(500 / Math.max(props.containers, 1));
-    const stop = when.period
-      ? searchPast({ ...selection(props), ...logSearch(when, Date.now()) }, search, update)
-      : followLive({ ...selection(props), follow: true, tail }, update);
+    const request = { ...selection(props), ...filter };
+    let stop = () => {};
+    function open() {
+      if (when.period) stop = searchPast({ ...request, ...logSearch(when, Date.now()) }, update);
+      else stop = followLive({ ...request, follow: true, tail }, update);
+    }
+    const typing = setTimeout(open, when.period || filter.grep ? TYPING_MS : 0);
     return () => {
       stop();
+      clearTimeout(typing);
       clearTimeout(timer);
     };
-  }, [props.app, props.of, when.period && JSON.stringify([when, search])]);
+  }, [props.app, props.of, JSON.stringify([when.period && when, filter])]);
   return shown;
 }
 
@@ -133,13 +137,15 @@ function Filter({ name, label, type }: { name: string; label: string; type: "num
   );
 }
 
-function Download({ logs, when, search }: { logs: Props; when: LogPeriod; search: string }) {
+function Download({ logs, when, filter }: { logs: Props; when: LogPeriod; filter: Request }) {
   const [busy, setBusy] = useState(false);
   async function start() {
-    const request = { ...selection(logs), ...logSearch(when, Date.now()) };
-    const name = [logs.app, logs.of, request.revision && `rev${request.revision}`].filter(Boolean).join("-");
+    const request = { ...selection(logs), ...filter, ...logSearch(when, Date.now()) };
+    const name = [logs.app || "all-apps", logs.of, request.revision && `rev${request.revision}`]
+      .filter(Boolean)
+      .join("-");
     setBusy(true);
-    await downloadLogs(`${name}.log`, request, lineMatcher(search)).then(
+    await downloadLogs(`${name}.log`, request).then(
       ({ text, incomplete }) => tell(text, incomplete),
       (error) => tell(sentence(textOf(error)), true),
     );
@@ -152,16 +158,17 @@ function Download({ logs, when, search }: { logs: Props; when: LogPeriod; search
   );
 }
 
-function Row({ line, named }: { line: Line; named: boolean }) {
+function Row({ line, named, searched }: { line: Line; named: boolean; searched: boolean }) {
+  const classes = ["line", line.stderr && "stderr", searched && !line.context && "match", line.afterGap && "gap"];
   return useMemo(
     () => (
-      <div class={line.stderr ? "line stderr" : "line"}>
+      <div class={classes.filter(Boolean).join(" ")}>
         <time>{moment(line.unixMs)}</time>
         {named && <b>{labelOf(line)}</b>}
         <span>{line.text}</span>
       </div>
     ),
-    [line, named],
+    [line, named, searched],
   );
 }
 
@@ -169,17 +176,18 @@ export function Logs(props: Props) {
   const [search] = useQuery("q");
   const [period] = useQuery("period");
   const when = { period, since: useQuery("since")[0], until: useQuery("until")[0], revision: useQuery("revision")[0] };
-  const { lines, state, trouble } = useLines(props, when, search);
+  const filter = logFilter(search, useQuery("context")[0]);
+  const { lines, state, trouble } = useLines(props, when, filter);
   // While people read further up, the lines stand still.
   const [held, setHeld] = useState<Line[]>();
   const box = useRef<HTMLDivElement>(null);
-  useLayoutEffect(() => setHeld(undefined), [props.of, search, JSON.stringify(when)]);
+  useLayoutEffect(() => setHeld(undefined), [props.app, props.of, JSON.stringify([when, filter])]);
   useLayoutEffect(() => {
     if (!held) box.current?.scrollTo(0, box.current.scrollHeight);
   });
   const onScroll = ({ scrollHeight, scrollTop, clientHeight }: HTMLElement) =>
     setHeld(scrollHeight - scrollTop - clientHeight < 24 ? undefined : (held ?? lines));
-  const shown = period ? lines : (held ?? lines).filter(lineMatcher(search));
+  const shown = period ? lines : (held ?? lines);
   const named = props.containers > 1 || shown.some((line) => line.replaced);
   return (
     <>
@@ -187,9 +195,10 @@ export function Logs(props: Props) {
         <Search what="logs" />
         {props.children}
         <Choice name="period" label="Period" options={PERIODS} />
+        {search && <Choice name="context" label="Context" options={CONTEXTS} />}
         {period === "custom" && <Filter name="since" label="From" type="datetime-local" />}
         {period === "custom" && <Filter name="until" label="To" type="datetime-local" />}
-        {period && <Filter name="revision" label="Revision" type="number" />}
+        {period && props.app && <Filter name="revision" label="Revision" type="number" />}
         <span class="total">
           {lines.length === LINES_MAX && <span class="muted">the last {number(LINES_MAX)} lines</span>}
           {held && !period ? (
@@ -199,7 +208,7 @@ export function Logs(props: Props) {
           ) : (
             <State of={state} />
           )}
-          <Download logs={props} when={when} search={search} />
+          <Download logs={props} when={when} filter={filter} />
         </span>
       </div>
       <Failure error={trouble} />
@@ -214,10 +223,10 @@ export function Logs(props: Props) {
         onScroll={(event) => onScroll(event.currentTarget)}
       >
         {shown.map((line) => (
-          <Row key={line.key} line={line} named={named} />
+          <Row key={line.key} line={line} named={named} searched={!!search} />
         ))}
         {!shown.length && state.tone !== "busy" && (
-          <div class="line nothing">{lines.length || period ? "No matching lines." : "No logs yet."}</div>
+          <div class="line nothing">{search || period ? "No matching lines." : "No logs yet."}</div>
         )}
       </div>
     </>

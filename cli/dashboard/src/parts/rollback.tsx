@@ -4,11 +4,11 @@ import { useState } from "preact/hooks";
 import { call } from "../link/api";
 import type { AppRollbackPlan, RevisionInfo } from "../link/messages";
 import { useAnswer } from "../link/poll";
-import type { Service } from "../model/cluster";
+import { cluster, type Service } from "../model/cluster";
 import { moment } from "../model/format";
 import { commitText, failures } from "../model/history";
 import type { Action } from "./action";
-import { Failure } from "./basics";
+import { Facts, Failure } from "./basics";
 import { Changes } from "./diff";
 
 const revisionText = ({ revision, time_unix_ms, user, commit, failed }: RevisionInfo) =>
@@ -27,14 +27,42 @@ function Plan({ plan: { warnings, diff } }: { plan: AppRollbackPlan }) {
   );
 }
 
+function ServiceChoice({ app, chosen, choose }: { app: string; chosen: string[]; choose(names: string[]): void }) {
+  const names = cluster.get()?.services.flatMap((s) => (s.app === app ? [s.service] : [])) ?? [];
+  const toggle = (name: string) => choose(names.filter((one) => (one === name) !== chosen.includes(one)));
+  return (
+    <fieldset hidden={names.length < 2}>
+      <legend>Only these services (none selected: the whole app)</legend>
+      {names.map((name) => (
+        <label key={name} class="check">
+          <input
+            name="service"
+            type="checkbox"
+            value={name}
+            checked={chosen.includes(name)}
+            onChange={() => toggle(name)}
+          />
+          {name}
+        </label>
+      ))}
+    </fieldset>
+  );
+}
+
 /** Without a FIXED target, the user can change the one that the scheduler proposes. */
-function Fields({ app, services, fixed }: { app: string; services: string[]; fixed: number }) {
+function Fields({ app, preselected, fixed }: { app: string; preselected: string[]; fixed: number }) {
   const [chosen, setChosen] = useState(fixed);
+  const [services, setServices] = useState(preselected);
   const [code_only, setCodeOnly] = useState(true);
   // Not refreshed, so that the target cannot change while the user reads it.
   const history = useAnswer("app-history", { app }, Number.POSITIVE_INFINITY);
   const plan = useAnswer("app-rollback-plan", { app, services, to: chosen, code_only }, Number.POSITIVE_INFINITY);
   const to = chosen || plan.answer?.to;
+  const revisions = history.answer?.revisions ?? [];
+  const commits: [string, string][] = [
+    ["From", commitText(revisions[0]?.commit)],
+    ["To", commitText(revisions.find(({ revision }) => revision === to)?.commit)],
+  ];
   return (
     <>
       {!fixed && (
@@ -47,7 +75,7 @@ function Fields({ app, services, fixed }: { app: string; services: string[]; fix
             onChange={(event) => setChosen(Number(event.currentTarget.value))}
           >
             {!to && <option value="">{plan.error ? "Select a revision" : "Loading…"}</option>}
-            {history.answer?.revisions.slice(1).map((info) => (
+            {revisions.slice(1).map((info) => (
               <option key={info.revision} value={info.revision}>
                 {revisionText(info)}
               </option>
@@ -55,6 +83,8 @@ function Fields({ app, services, fixed }: { app: string; services: string[]; fix
           </select>
         </label>
       )}
+      {commits.some(([, text]) => text) && <Facts facts={commits} />}
+      <ServiceChoice app={app} chosen={services} choose={setServices} />
       <label class="check">
         <input name="code_only" type="checkbox" checked={code_only} onChange={() => setCodeOnly(!code_only)} />
         {` Code only: keep the current secrets, variables, settings and ${services.length ? "volumes" : "databases"}`}
@@ -65,15 +95,17 @@ function Fields({ app, services, fixed }: { app: string; services: string[]; fix
   );
 }
 
-const action = (subject: string, app: string, services: string[], fixed = 0): Action => ({
+const action = (subject: string, app: string, preselected: string[], fixed = 0): Action => ({
   verb: "Roll back",
   subject,
+  app,
   question: "A rollback deploys an earlier revision again. It does not restore data.",
-  fields: <Fields app={app} services={services} fixed={fixed} />,
+  fields: <Fields app={app} preselected={preselected} fixed={fixed} />,
   async run(form) {
     const to = fixed || Number(form.get("to"));
+    const services = form.getAll("service").map(String);
     const { changed, as_revision } = await call("rollback", { app, to, services, code_only: form.has("code_only") });
-    return `${services[0] ?? app}: ${changed ? "rolling back to" : "already matches"} revision ${as_revision}`;
+    return `${services.join(", ") || app}: ${changed ? "rolling back to" : "already matches"} revision ${as_revision}`;
   },
 });
 

@@ -6,7 +6,7 @@ import { useAnswer, useRepeated } from "../link/poll";
 import { count } from "../model/format";
 import { Failure } from "./basics";
 import { Deployments, PeriodChoice, usePeriod } from "./period";
-import { missingNodes, Totals, TrafficCharts } from "./traffic";
+import { missingNodes, Totals, TrafficCharts, unmeasured } from "./traffic";
 import { Sentences } from "./why";
 
 const hostAndPath = (url: string) => url.replace(/^https?:\/\/([^/:]*)(:\d+)?/, "$1").replace(/\/$/, "");
@@ -22,6 +22,7 @@ function RouteCharts({ app, lastHour }: { app: string; lastHour?: RouteStatsList
       <PeriodChoice label="Period of the requests" />
       <Failure error={error ?? missingNodes(answer)} />
       {!!stats?.routes.length && <TrafficCharts stats={stats} period={period} />}
+      {!hours && stats && unmeasured(stats) && <p class="muted">{unmeasured(stats)}</p>}
       <Deployments app={app} period={period} />
     </>
   );

@@ -2,7 +2,7 @@
 // Request metrics of an app's routes.
 import { useMemo } from "preact/hooks";
 import type { RequestCounts, RouteStatsList } from "../link/messages";
-import { count, number } from "../model/format";
+import { count, moment, number } from "../model/format";
 import { trafficSeries } from "../model/history";
 import { Chart } from "./charts";
 import type { Period } from "./period";
@@ -16,6 +16,13 @@ export const missingNodes = (stats?: RouteStatsList) =>
   stats?.missing_nodes.length
     ? `request counts are incomplete: no response from ${stats.missing_nodes.join(", ")}`
     : "";
+
+/** The last hour is kept only in memory, so it has a gap after a restart of the route nodes. */
+export function unmeasured({ step_measured, first_unix_ms, step_ms }: RouteStatsList) {
+  const first = step_measured.indexOf(true);
+  if (first <= 0) return "";
+  return `These charts start at ${moment(first_unix_ms + first * step_ms)}, when a route node started counting. Longer periods include any earlier requests.`;
+}
 
 export function Totals({ of: { requests, statuses, p50_ms, p95_ms, p99_ms } }: { of: RequestCounts }) {
   const classes = statuses.flatMap((n, i) => (n ? [`${i ? `${i}xx` : "no response"}: ${number(n)}`] : []));

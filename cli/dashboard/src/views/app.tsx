@@ -1,17 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 // One app: its services with their rollouts, and its containers, logs, revisions, job runs and events.
+import type { Preview } from "../link/messages";
+import { useAnswer } from "../link/poll";
+import { me, previews, seesNodes } from "../link/session";
 import { type Cluster, type Container, groupBy, type Service } from "../model/cluster";
 import { ago, number, port, sentence } from "../model/format";
 import { href, useQuery } from "../model/location";
-import { hasEnded, isUnhealthy, ofApp, ofContainer, ofService } from "../model/status";
+import { ownApps } from "../model/rights";
+import { hasEnded, isUnhealthy, NOT_DEPLOYED, ofApp, ofContainer, ofService } from "../model/status";
 import { ActionButton } from "../parts/action";
 import { remove, restart, runJob, scale, start, stop } from "../parts/actions";
 import { Bar, Choice, Head, State, Tabs } from "../parts/basics";
 import { Canaries } from "../parts/canaries";
 import { Charts } from "../parts/charts";
 import { Logs } from "../parts/logs";
+import { PromoteButton } from "../parts/promote";
 import { rollback } from "../parts/rollback";
 import { Routes } from "../parts/routes";
+import { addSource } from "../parts/sourceform";
 import { Standbys } from "../parts/standbys";
 import { Tiles } from "../parts/tiles";
 import { WhyService } from "../parts/why";
@@ -19,6 +25,7 @@ import { ContainerList } from "./containers";
 import { EventList } from "./events";
 import { Jobs } from "./jobs";
 import { Missing } from "./missing";
+import { closePreview, expiryOf, Previews } from "./previews";
 import { Revisions } from "./revisions";
 import { Variables } from "./variables";
 
@@ -69,9 +76,54 @@ function ServiceRow({ s, containers, cluster }: { s: Service; containers: Contai
   );
 }
 
+function SourceButtons({ app, offersAdd }: { app: string; offersAdd?: boolean }) {
+  const sources = useAnswer("source-list", {}, 30_000).answer?.sources;
+  if (!sources) return null;
+  if (!sources.some((source) => source.app === app))
+    return offersAdd ? <ActionButton action={addSource(app)} first /> : null;
+  return (
+    <>
+      <a class="button" href={href(["sources", app])}>
+        View source
+      </a>
+      <PromoteButton app={app} sources={sources} />
+    </>
+  );
+}
+
+function PreviewNote({ preview }: { preview: Preview }) {
+  return (
+    <p class="muted">
+      A preview of <a href={href(["apps", preview.original, "previews"])}>{preview.original}</a>, {expiryOf(preview)}.
+    </p>
+  );
+}
+
+/** A developer's app or a preview that has no revision yet. */
+function Undeployed({ name, preview }: { name: string; preview?: Preview }) {
+  return (
+    <>
+      <Head title={name} above={[["Apps", "#/"]]} state={NOT_DEPLOYED}>
+        <SourceButtons app={name} offersAdd={!preview} />
+      </Head>
+      {preview ? (
+        <PreviewNote preview={preview} />
+      ) : (
+        <p>
+          Deploy it from a Git source, or <a href="#/deploy">from a Compose file</a>.
+        </p>
+      )}
+      <h2>Variables</h2>
+      <Variables app={name} />
+    </>
+  );
+}
+
 export function App({ cluster, name, tab }: { cluster: Cluster; name: string; tab: string }) {
   const [only] = useQuery("service");
   const app = cluster.apps.find((one) => one.name === name);
+  const preview = previews.get().find((one) => one.app === name);
+  if (!app && (preview || ownApps(me.get()).includes(name))) return <Undeployed name={name} preview={preview} />;
   if (!app) return <Missing what={`app ${name}`} />;
   const services = cluster.services.filter((s) => s.app === name);
   const containers = cluster.containers.filter((c) => c.app === name && (!only || c.service === only));
@@ -79,7 +131,8 @@ export function App({ cluster, name, tab }: { cluster: Cluster; name: string; ta
   const to = (part: string) => href(["apps", name, part], { service: only });
   const names = services.map(({ service }): [string, string] => [service, service]);
   if (only && !services.some(({ service }) => service === only)) names.push([only, only]); // a job's run
-  const jobs: [string, string][] = services.some((s) => s.schedule) ? [["Jobs", href(["apps", name, "jobs"])]] : [];
+  const tabIf = (shown: boolean, text: string): [string, string][] =>
+    shown ? [[text, href(["apps", name, text.toLowerCase()])]] : [];
   const news = [app.revision, ...services.map(({ ready }) => ready)].join();
   const choice = <Choice name="service" label="Service" options={[["", "All services"], ...names]} />;
   return (
@@ -90,10 +143,12 @@ export function App({ cluster, name, tab }: { cluster: Cluster; name: string; ta
         state={ofApp(app, services)}
         note={`revision ${app.revision}, ${ago(app.updated_unix_ms)}`}
       >
+        {seesNodes() && <SourceButtons app={name} />}
         {app.revision > 1 && <ActionButton action={rollback(name)} />}
         <ActionButton action={app.state === "stopped" ? start(name) : stop(name)} />
-        <ActionButton action={remove(name)} />
+        <ActionButton action={preview ? closePreview(preview) : remove(name)} />
       </Head>
+      {preview && <PreviewNote preview={preview} />}
       <Tabs
         now={tab}
         tabs={[
@@ -102,7 +157,11 @@ export function App({ cluster, name, tab }: { cluster: Cluster; name: string; ta
           ["Logs", to("logs")],
           ["Revisions", href(["apps", name, "revisions"])],
           ["Variables", href(["apps", name, "variables"])],
-          ...jobs,
+          ...tabIf(seesNodes() && !preview, "Previews"),
+          ...tabIf(
+            services.some((s) => s.schedule),
+            "Jobs",
+          ),
           ["Events", href(["apps", name, "events"])],
         ]}
       />
@@ -136,6 +195,7 @@ export function App({ cluster, name, tab }: { cluster: Cluster; name: string; ta
       )}
       {tab === "revisions" && <Revisions app={name} current={app.revision} />}
       {tab === "variables" && <Variables app={name} />}
+      {tab === "previews" && <Previews app={name} />}
       {tab === "jobs" && <Jobs app={name} />}
       {tab === "events" && <EventList app={name} />}
     </>

@@ -2,11 +2,12 @@
 // The first page: a summary, the current problems, and the apps.
 import { useMemo } from "preact/hooks";
 import type { AppSummary } from "../link/messages";
-import { mayWrite, seesNodes } from "../link/session";
+import { mayDeploy, me, previews, seesNodes } from "../link/session";
 import { type Cluster, groupBy } from "../model/cluster";
 import { ago, number } from "../model/format";
 import { href } from "../model/location";
-import { ofApp, ofContainer, ofNode, type Status, summarize } from "../model/status";
+import { ownApps } from "../model/rights";
+import { NOT_DEPLOYED, ofApp, ofContainer, ofNode, type Status, summarize } from "../model/status";
 import { Bar, Head, State } from "../parts/basics";
 import { Charts } from "../parts/charts";
 import { type Column, Table } from "../parts/table";
@@ -14,8 +15,17 @@ import { Attention } from "./attention";
 
 type Row = AppSummary & { status: Status };
 
+function Name({ name }: Row) {
+  return (
+    <>
+      <a href={href(["apps", name])}>{name}</a>
+      {previews.get().some(({ app }) => app === name) && <small class="muted"> preview</small>}
+    </>
+  );
+}
+
 const COLUMNS: Column<Row>[] = [
-  { name: "App", text: (a) => a.name, cell: (a) => <a href={href(["apps", a.name])}>{a.name}</a> },
+  { name: "App", text: (a) => a.name, cell: Name },
   { name: "State", width: 9.5, text: (a) => a.status.word, cell: (a) => <State of={a.status} /> },
   {
     name: "Running",
@@ -52,12 +62,30 @@ function Figure({ what, to, statuses }: { what: string; to: string; statuses: St
   );
 }
 
+/** A developer's apps, including those that are not deployed yet. */
+function OwnApps({ rows }: { rows: Row[] }) {
+  const names = ownApps(me.get());
+  if (!names.length) return null;
+  return (
+    <section aria-labelledby="own">
+      <h2 id="own">Your apps</h2>
+      <div class="buttons">
+        {names.map((name) => (
+          <a key={name} class="button" href={href(["apps", name])}>
+            {name} <State of={rows.find((row) => row.name === name)?.status ?? NOT_DEPLOYED} />
+          </a>
+        ))}
+      </div>
+    </section>
+  );
+}
+
 export function Apps({ cluster }: { cluster: Cluster }) {
   const rows = useMemo(() => {
     const services = groupBy(cluster.services, ({ app }) => app);
     return cluster.apps.map((app) => ({ ...app, status: ofApp(app, services.get(app.name) ?? []) }));
   }, [cluster.apps, cluster.services]);
-  const none = <>No apps are deployed yet. {mayWrite() && <a href="#/deploy">Deploy a Compose file</a>}</>;
+  const none = <>No apps are deployed yet. {mayDeploy() && <a href="#/deploy">Deploy a Compose file</a>}</>;
   return (
     <>
       <Head title="Overview" />
@@ -66,6 +94,7 @@ export function Apps({ cluster }: { cluster: Cluster }) {
         <Figure what="Containers" to="#/containers" statuses={cluster.containers.map(ofContainer)} />
         {seesNodes() && <Figure what="Nodes" to="#/nodes" statuses={cluster.nodes.map(ofNode)} />}
       </div>
+      <OwnApps rows={rows} />
       <Attention cluster={cluster} />
       {rows.length > 0 && <Charts of={{}} />}
       <h2>Apps</h2>

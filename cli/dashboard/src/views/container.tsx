@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // One container: its metrics, configuration, logs and terminal.
 import { useAnswer } from "../link/poll";
-import { mayWrite, seesNodes } from "../link/session";
+import { mayOperate, seesNodes } from "../link/session";
 import type { Cluster, Container } from "../model/cluster";
 import { moment, port } from "../model/format";
 import { href, useQuery } from "../model/location";
@@ -90,7 +90,7 @@ export function OneContainer({ cluster, name, tab }: { cluster: Cluster; name: s
         <ActionButton action={(hasEnded(c) ? start : stop)(c.app, name)} />
       </Head>
       {isUnhealthy(ofContainer(c)) && <Trouble c={c} cluster={cluster} />}
-      <Tabs now={tab} tabs={mayWrite() ? tabs : tabs.slice(0, 2)} />
+      <Tabs now={tab} tabs={mayOperate(c.app) ? tabs : tabs.slice(0, 2)} />
       {tab === "details" && (
         <>
           {!c.oneoff && <Charts of={{ app: c.app, service: c.service, slot: c.slot }} />}
@@ -98,7 +98,7 @@ export function OneContainer({ cluster, name, tab }: { cluster: Cluster; name: s
         </>
       )}
       {tab === "logs" && <Logs app={c.app} of={c.task} containers={1} />}
-      {tab === "terminal" && mayWrite() && <Terminal task={c.task} />}
+      {tab === "terminal" && mayOperate(c.app) && <Terminal task={c.task} />}
     </>
   );
 }

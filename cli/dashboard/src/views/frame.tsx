@@ -2,7 +2,7 @@
 // The layout after login, and the selection of a view by URL.
 import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { useAnswer } from "../link/poll";
-import { mayWrite, me } from "../link/session";
+import { mayDeploy, me, previews, seesNodes } from "../link/session";
 import { cluster, followCluster, lost } from "../model/cluster";
 import { moment, sentence } from "../model/format";
 import { place } from "../model/location";
@@ -13,17 +13,21 @@ import { App } from "./app";
 import { Apps } from "./apps";
 import { Audit } from "./audit";
 import { Backups } from "./backups";
+import { CommandLine } from "./commandline";
 import { OneContainer } from "./container";
 import { Containers } from "./containers";
 import { Deploy, dropProject, forgetDraft } from "./deploy";
 import { Events } from "./events";
+import { AllLogs } from "./logs";
 import { Manual } from "./manual";
 import { Missing } from "./missing";
 import { Nodes, OneNode } from "./nodes";
+import { AllPreviews } from "./previews";
 import { Images, Secrets, Volumes } from "./resources";
 import { Sandboxes } from "./sandboxes";
 import { isOffered, Sidebar } from "./sidebar";
-import { OneSource, Sources } from "./sources";
+import { OneSource } from "./source";
+import { Sources } from "./sources";
 import { Users } from "./users";
 
 const PLAIN = new Map(
@@ -37,6 +41,9 @@ const PLAIN = new Map(
     users: Users,
     audit: Audit,
     deploy: Deploy,
+    logs: AllLogs,
+    previews: AllPreviews,
+    cli: CommandLine,
   }),
 );
 const AGES_MS = 20_000; // "5 min ago" goes on when nothing else happens
@@ -44,6 +51,7 @@ const AGES_MS = 20_000; // "5 min ago" goes on when nothing else happens
 function View({ path: [kind = "apps", ...rest] }: { path: string[] }) {
   const all = useValue(cluster);
   const old = useValue(lost);
+  useValue(previews); // the rights depend on them
   const [error] = useErrorBoundary((caught) => console.error(caught));
   const [name, tab] = rest;
   const Plain = PLAIN.get(kind);
@@ -68,7 +76,7 @@ function onKey(event: KeyboardEvent) {
 }
 
 function onDrag(event: DragEvent) {
-  if (!mayWrite() || !event.dataTransfer?.types.includes("Files")) return;
+  if (!mayDeploy() || !event.dataTransfer?.types.includes("Files")) return;
   event.preventDefault();
   document.body.classList.toggle("dropping", event.type === "dragover");
   if (event.type === "drop") dropProject(event.dataTransfer);
@@ -90,6 +98,14 @@ function useWholePage() {
       forgetDraft();
     };
   }, []);
+}
+
+/** Keeps `previews` current. A new preview is also a new app, so a slow poll is enough between those. */
+function PreviewPoller() {
+  const names = useValue(cluster)?.apps.map(({ name }) => name);
+  const { answer } = useAnswer("preview-list", {}, 60_000, names?.join());
+  useLayoutEffect(() => previews.set(answer?.previews ?? []), [answer]);
+  return null;
 }
 
 export function Frame() {
@@ -126,6 +142,7 @@ export function Frame() {
         <div class="view">{who && <View key={subject} path={path} />}</div>
       </main>
       <Actions />
+      {who && seesNodes() && <PreviewPoller />}
     </div>
   );
 }

@@ -31,7 +31,7 @@ function imagesOf(info: RevisionInfo, previous?: RevisionInfo) {
 }
 
 function Revision({ app, info, previous, current, stats }: Props) {
-  const { revision, time_unix_ms, user, changes, failed, commit } = info;
+  const { revision, time_unix_ms, user, changes, failed, commit, cause } = info;
   const [open, setOpen] = useState(false);
   const counts = stats.filter((s) => s.revision === revision).map(({ total }) => total);
   return (
@@ -39,7 +39,8 @@ function Revision({ app, info, previous, current, stats }: Props) {
       <div class="revision">
         <div>
           <h3>
-            {`Revision ${revision}`} {revision === current && <small class="muted">current</small>}
+            {`Revision ${revision}`}{" "}
+            <small class="muted">{[cause, revision === current && "current"].filter(Boolean).join(", ")}</small>
           </h3>
           <p class="muted">{`${time_unix_ms ? moment(time_unix_ms) : "Time unknown"}${user && ` by ${user}`}`}</p>
           {failed.length > 0 && <State of={{ tone: "bad", word: failures(failed) }} />}

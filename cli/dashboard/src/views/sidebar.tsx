@@ -3,7 +3,7 @@
 import { useEffect, useState } from "preact/hooks";
 import { call } from "../link/api";
 import { useAnswer } from "../link/poll";
-import { actFor, actsFor, mayWrite, me, seesNodes, signOut } from "../link/session";
+import { actFor, actsFor, isAdmin, mayDeploy, me, seesNodes, signOut } from "../link/session";
 import { cluster, lost } from "../model/cluster";
 import { place } from "../model/location";
 import type { Status } from "../model/status";
@@ -16,6 +16,7 @@ const PLACES: [IconName, string][] = [
   ["apps", "Overview"],
   ["containers", "Containers"],
   ["nodes", "Nodes"],
+  ["logs", "Logs"],
   ["events", "Events"],
   ["images", "Images"],
   ["volumes", "Volumes"],
@@ -23,16 +24,19 @@ const PLACES: [IconName, string][] = [
   ["sandboxes", "Sandboxes"],
   ["secrets", "Secrets"],
   ["sources", "Sources"],
+  ["previews", "Previews"],
   ["users", "Users"],
   ["audit", "Audit log"],
   ["deploy", "Deploy"],
+  ["cli", "Command line"],
   ["manual", "Manual"],
 ];
 
 export function isOffered(name: string) {
-  if (name === "deploy") return mayWrite();
-  if (name === "users" || name === "audit") return me.get()?.role === "admin";
-  return seesNodes() || !["nodes", "images", "sources"].includes(name);
+  if (name === "deploy") return mayDeploy();
+  if (name === "cli") return me.get()?.kind === "token_session";
+  if (name === "users" || name === "audit") return isAdmin();
+  return seesNodes() || !["nodes", "images", "sources", "previews"].includes(name);
 }
 
 function Tenants() {

@@ -27,7 +27,10 @@ const revoke = ({ name }: UserInfo): Action => ({
 });
 
 function roles({ credentials }: UserInfo) {
-  const all = credentials.map((c) => (c.deploy_app || c.tenant ? `${c.role} of ${c.deploy_app || c.tenant}` : c.role));
+  const all = credentials.map(({ role, deploy_app, tenant, apps }) => {
+    const scope = deploy_app || tenant || apps.join(" ");
+    return scope ? `${role} of ${scope}` : role;
+  });
   return [...new Set(all)].join(", ");
 }
 

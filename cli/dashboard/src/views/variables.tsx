@@ -2,7 +2,7 @@
 // The variables and files that the cluster stores for an app. Their values never reach the browser.
 import { useMemo } from "preact/hooks";
 import { call, Refused } from "../link/api";
-import type { Variable, VariableInfo } from "../link/messages";
+import type { VariableInfo } from "../link/messages";
 import { useAnswer } from "../link/poll";
 import { ago } from "../model/format";
 import { type Action, ActionButton } from "../parts/action";
@@ -13,17 +13,10 @@ const EVERY_MS = 2000;
 const FILE_MAX = 500_000; // in hex, it fits into a request
 const LATER = "Running containers keep their values until the next deployment.";
 
-const variable = (name: string, value: string, file: boolean): Variable => ({
-  name,
-  value,
-  file,
-  data: "",
-  changed_unix_ms: 0,
-});
-
 const set = (app: string): Action => ({
   verb: "Set",
   subject: "a variable",
+  app,
   question: `It replaces a variable of the same name. ${LATER}`,
   fields: (
     <>
@@ -39,7 +32,7 @@ const set = (app: string): Action => ({
   ),
   async run(form) {
     const name = String(form.get("name")).trim();
-    await call("variable-change", { app, set: [variable(name, String(form.get("value")), false)] });
+    await call("variable-change", { app, set: [{ name, value: String(form.get("value")) }] });
     return `${name}: saved for the next deployment`;
   },
 });
@@ -54,6 +47,7 @@ async function hexOf(file: File): Promise<string> {
 const importFile = (app: string): Action => ({
   verb: "Import",
   subject: "an env file",
+  app,
   question: `It replaces variables of the same names. ${LATER}`,
   fields: (
     <label class="field">
@@ -71,10 +65,11 @@ const importFile = (app: string): Action => ({
 const remove = (app: string, { name, kind }: VariableInfo): Action => ({
   verb: "Remove",
   subject: name,
+  app,
   question: LATER,
   danger: true,
   async run() {
-    await call("variable-change", { app, remove: [variable(name, "", kind === "file")] });
+    await call("variable-change", { app, remove: [{ name, file: kind === "file" }] });
     return `${name}: removed`;
   },
 });
