@@ -34,7 +34,7 @@ DB_TYPE = sqlite3
 INSTALL_LOCK = true
 PASSWORD_HASH_ALGO = pbkdf2_v1
 [oauth2]
-ENABLED = false
+ENABLED = ${gitea_oauth:-false}
 [webhook]
 ALLOWED_HOST_LIST = loopback, 192.0.2.0/24
 [cron.update_checker]

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Headless Chromium at the dashboard of the node that tests/lib/node.sh has started. NODE_PATH names the tools.
+// The browser reaches only the dashboard, and the ports $OTHER_PORTS of 127.0.0.1.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
@@ -7,7 +8,7 @@ import { createRequire } from "node:module";
 import { fileURLToPath } from "node:url";
 
 const require = createRequire(import.meta.url);
-const { ORLOP_BUILD, ORLOP_PAGE_SHOTS, ORLOP_TEST_PATIENCE = 1 } = process.env;
+const { ORLOP_BUILD, ORLOP_PAGE_SHOTS, ORLOP_TEST_PATIENCE = 1, OTHER_PORTS = "" } = process.env;
 
 /** TEXT becomes a file, which is the last argument. */
 export function orlop(args, text) {
@@ -19,7 +20,7 @@ export function orlop(args, text) {
 
 export const browser = await require("playwright-core").chromium.launch({
   executablePath: fileURLToPath(new URL("isolated_chromium.py", import.meta.url)),
-  env: { ...process.env, FORWARDED_PORT: new URL(orlop("dashboard")).port },
+  env: { ...process.env, FORWARDED_PORTS: `${new URL(orlop("dashboard")).port} ${OTHER_PORTS}` },
   args: ["gpu", "quic", "background-networking", "component-update", "sync"].map((what) => `--disable-${what}`),
 });
 
@@ -32,8 +33,8 @@ export function expectComplaints(pattern) {
 
 /** A browser that knows nothing yet. The deadline is only there so that a failure ends. */
 export async function open(link) {
-  const page = await browser.newPage({ viewport: { width: 1280, height: 800 } });
-  page.setDefaultTimeout(Number(ORLOP_TEST_PATIENCE) * 120_000);
+  const page = await (await browser.newContext({ viewport: { width: 1280, height: 800 } })).newPage();
+  page.context().setDefaultTimeout(Number(ORLOP_TEST_PATIENCE) * 120_000);
   page.on("console", (said) => ["error", "warning"].includes(said.type()) && complaints.push(said.text()));
   page.on("pageerror", (error) => complaints.push(String(error)));
   page.on("request", (asked) => new URL(asked.url()).origin === new URL(link).origin || complaints.push(asked.url()));

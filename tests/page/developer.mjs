@@ -1,0 +1,206 @@
+// SPDX-License-Identifier: Apache-2.0
+// developer.mjs DASHBOARD GITEA: a developer's day without a terminal. Run by tests/integration/api/dashboard_developer.sh.
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { browser, complaints, examine, expectComplaints, go, open, orlop, press, see } from "./browser.mjs";
+
+const [DASHBOARD, GITEA] = process.argv.slice(2);
+const { BUILD_PAUSE, GITEA_TOKEN, GOOD_COMMIT, ORLOP_BUILD, PASSWORD, TMPDIR } = process.env;
+const TITLE = "Show the <b>average</b> price";
+
+const page = await open(`${DASHBOARD}?error=access_denied&error_description=Call+this+number`);
+const forge = await page.context().newPage();
+const site = await page.context().newPage();
+const dialog = page.getByRole("dialog");
+const follow = (where, name) => where.getByRole("link", { name, exact: true }).first().click();
+const menu = (name) => follow(page.getByRole("navigation", { name: "Main" }), name);
+const tab = (name) => follow(page.getByRole("navigation", { name: "Sections" }), name);
+const hasState = (word) => see(page.locator(".head"), new RegExp(`^${word}$`));
+
+async function reloadUntil(where, url, pattern) {
+  let text = "";
+  for (let tries = 0; !pattern.test(text); tries++) {
+    assert.ok(tries < 300, `${url} shows: ${text}`);
+    if (tries) await where.waitForTimeout(400);
+    text = await where.goto(url).then(() => where.locator("body").innerText(), String);
+  }
+}
+
+async function signIn() {
+  await see(page, "the sign-in was not started in this tab");
+  assert.doesNotMatch(page.url() + (await page.content()), /this.number/);
+  await go(page, "apps/staging");
+  await page.getByRole("button", { name: /^Sign in with/ }).waitFor();
+  await examine(page, "sign-in");
+
+  await press(page, `Sign in with ${new URL(GITEA).host}`);
+  await page.getByLabel("Username or Email Address").fill("dana");
+  await page.getByLabel("Password").fill(PASSWORD);
+  await press(page, "Sign In");
+  await press(page, "Cancel");
+  await see(page, /the provider responded: .*denied/);
+  await press(page, `Sign in with ${new URL(GITEA).host}`);
+  await press(page, "Authorize Application");
+  await see(page, /dana.* \(developer\)/);
+  assert.equal(page.url(), `${DASHBOARD}#/apps/staging`);
+  expectComplaints(new RegExp(`^${GITEA}/`));
+
+  await page.getByRole("button", { name: "Scale web" }).waitFor();
+  await go(page, "apps/billing");
+  await see(page.locator(".head"), "billing");
+  assert.equal(await page.locator("main button").count(), 0, "another team's app has no actions");
+  await menu("Overview");
+  await see(page.getByRole("region", { name: "Your apps" }), "not deployed");
+  await examine(page, "developer-overview");
+}
+
+async function openPreview() {
+  await go(page, "apps/staging/previews");
+  await press(page, "Set a variable");
+  await dialog.getByLabel("Name").fill("GREETING");
+  await dialog.getByLabel("Value").fill("Welcome");
+  await press(dialog, "Set");
+  await see(page.getByRole("table", { name: "variables" }), "GREETING");
+
+  await forge.goto(`${GITEA}/team/shop/compare/main...checkout`);
+  await press(forge, "New Pull Request");
+  await forge.getByPlaceholder("Title").fill(TITLE);
+  await press(forge, "Create Pull Request");
+  await forge.waitForURL(/pulls\/1/);
+
+  const preview = page.getByRole("article", { name: "staging-pr-1" });
+  await see(preview, `#1 ${TITLE}`);
+  await see(preview, /^running$/);
+  const url = await preview.getByRole("link", { name: /preview\.localhost/ }).getAttribute("href");
+  await examine(page, "previews");
+  await reloadUntil(site, url, /Welcome, version 2\s+Test teapot/);
+  await follow(preview, "staging-pr-1");
+  await page.getByRole("button", { name: "Scale web" }).waitFor();
+  await examine(page, "preview");
+  await reloadUntil(site, "http://staging.localhost/", /Testing, version 1/);
+}
+
+async function mergeAndPromote() {
+  await menu("Previews");
+  await see(page, `#1 ${TITLE}`);
+  await reloadUntil(forge, `${GITEA}/team/shop/pulls/1`, /Create merge commit/);
+  await press(forge, "Create merge commit");
+  await forge.locator("form").getByRole("button", { name: "Create merge commit" }).click();
+  await see(page, "No previews.");
+
+  await menu("Sources");
+  await follow(page, "staging");
+  await see(page, /^Last deployed commit: \w+ Merge pull request/);
+  await hasState("current");
+  await press(page, "Promote a release");
+  await see(dialog, "Merge pull request");
+  await examine(page, "promote");
+  await press(dialog, "Promote");
+  await page.waitForURL(/sources\/prod/);
+  await see(page, "revision 2  ·  promoted from staging");
+  await hasState("current");
+  await examine(page, "promoted");
+  await reloadUntil(site, "http://shop.localhost/", /Hello, version 2\s+Real kettle/);
+}
+
+async function findTracebackAndRollBack() {
+  await site.goto("http://shop.localhost/?checkout");
+  await menu("Logs");
+  await page.getByRole("searchbox").fill("zerodivision");
+  const log = page.getByRole("log");
+  await see(log.locator(".match"), "ZeroDivisionError");
+  await page.getByLabel("Period").selectOption("1");
+  await see(page, /^1 line found/);
+  await see(log.locator(".match"), "prod-web-1");
+  await see(log.locator(":scope > :not(.match)"), 'File "checkout.py", line 42');
+  await examine(page, "traceback");
+
+  await go(page, "sources/prod");
+  await press(page.getByRole("article").filter({ hasText: "Open the shop" }), "Roll back prod to revision 1");
+  await see(dialog, `${GOOD_COMMIT.slice(0, 12)} Open the shop`);
+  await dialog.getByRole("checkbox", { name: "web" }).check();
+  await dialog.getByRole("list", { name: /^Changes/ }).waitFor();
+  await examine(page, "rollback-commit");
+  await press(dialog, "Roll back");
+  await see(page, "web: rolling back to revision 1");
+  await reloadUntil(site, "http://shop.localhost/", /Hello, version 1\s+Real kettle/);
+  await follow(page, "View app");
+  await see(page.getByRole("list", { name: "Deployments in this period" }), /rollback|rolled back/);
+  await see(page, /^These charts start at/);
+  await tab("Revisions");
+  await see(page, "rollback, current");
+}
+
+async function addSourceAndFollowBuild() {
+  await go(page, "apps/blog");
+  await hasState("not deployed");
+  await press(page, "Add a source");
+  await dialog.getByLabel("Repository URL").fill("not a URL");
+  await press(dialog, "Add");
+  await dialog.getByRole("alert").waitFor();
+  expectComplaints(/status of 400/);
+  await dialog.getByLabel("Repository URL").fill(`${GITEA}/team/blog.git`);
+  await dialog.getByLabel("Access token").fill(GITEA_TOKEN);
+  await dialog.getByLabel("Build images").check();
+  await examine(page, "add-source");
+  await press(dialog, "Add");
+
+  await see(page, /^Missing variables: (TITLE, API_KEY|API_KEY, TITLE)$/);
+  await examine(page, "rejected");
+  await press(page, "Set the missing variables");
+  await dialog.getByLabel("TITLE").fill("Notes from the shop");
+  await dialog.getByLabel("API_KEY").fill("4242424242");
+  await press(dialog, "Set");
+
+  // The build prints the value of API_KEY, which the log of a running build must redact too.
+  await see(page.getByRole("article").filter({ hasText: "running" }), "compiling *** posts");
+  await examine(page, "build");
+  assert.match(orlop("source logs blog --running"), /Result: +running[\s\S]*compiling \*\*\* posts/);
+  process.kill(Number(execFileSync("pgrep", ["-xf", `/busybox sleep ${BUILD_PAUSE}`], { encoding: "utf8" })));
+  await hasState("current");
+  await press(page, "Webhook and SOPS key");
+  await see(page, /^age1/);
+}
+
+async function commandLine() {
+  await menu("Command line");
+  await press(page, "Create a command");
+  const command = await page.getByText(/^orlop context create/).innerText();
+  await examine(page, "command-line");
+  const env = { HOME: TMPDIR, PATH: `${ORLOP_BUILD}/cli:${process.env.PATH}` };
+  const script = `${command} && orlop --context team source logs blog`;
+  assert.match(execFileSync("bash", ["-c", script], { env, encoding: "utf8" }), /compiled/);
+}
+
+async function administrator() {
+  const admin = await open(orlop("dashboard"));
+  await see(admin, "Overview");
+  await go(admin, "apps/staging/previews");
+  await press(admin, "Change previews of staging");
+  await admin.getByLabel("Most previews at a time").fill("3");
+  await examine(admin, "preview-settings");
+  await press(admin.getByRole("dialog"), "Change");
+  await see(admin, /^3 previews/);
+  await press(admin, "Disable previews of staging");
+  await press(admin.getByRole("dialog"), "Disable");
+  await see(admin, "Previews are disabled.");
+  await go(admin, "users");
+  await see(admin, /^developer of /);
+}
+
+try {
+  await signIn();
+  await openPreview();
+  await mergeAndPromote();
+  await findTracebackAndRollBack();
+  await addSourceAndFollowBuild();
+  await commandLine();
+  await administrator();
+  assert.deepEqual(complaints, []);
+} catch (error) {
+  for (const one of [forge, page]) console.log(one.url(), "shows:", await one.locator("body").innerText());
+  console.log("the console:", complaints);
+  throw error;
+} finally {
+  await browser.close();
+}
