@@ -32,6 +32,8 @@ interface Heard {
 
 const DRAW_MS = 80; // a flood is drawn this often
 const TYPING_MS = 250;
+const LIVE_SEARCH_MS = 3_600_000;
+const NO_RECENT_MATCH = "No matching lines in the last hour. Select a period to search older logs.";
 const PERIODS: [string, string][] = [
   ["", "Live"],
   ["1", "Last hour"],
@@ -100,12 +102,15 @@ function useLines(props: Props, when: LogPeriod, filter: Request) {
       }, DRAW_MS);
     };
     setShown(start);
-    const tail = Math.ceil(500 / Math.max(props.containers, 1));
+    // The nodes apply `tail` before the search, so a live search is limited by time instead.
+    const recent = filter.grep
+      ? { tail: -1, since_unix_ns: (Date.now() - LIVE_SEARCH_MS) * 1e6 }
+      : { tail: Math.ceil(500 / Math.max(props.containers, 1)) };
     const request = { ...selection(props), ...filter };
     let stop = () => {};
     function open() {
       if (when.period) stop = searchPast({ ...request, ...logSearch(when, Date.now()) }, update);
-      else stop = followLive({ ...request, follow: true, tail }, update);
+      else stop = followLive({ ...request, ...recent, follow: true }, update);
     }
     const typing = setTimeout(open, when.period || filter.grep ? TYPING_MS : 0);
     return () => {
@@ -226,7 +231,7 @@ export function Logs(props: Props) {
           <Row key={line.key} line={line} named={named} searched={!!search} />
         ))}
         {!shown.length && state.tone !== "busy" && (
-          <div class="line nothing">{search || period ? "No matching lines." : "No logs yet."}</div>
+          <div class="line nothing">{period ? "No matching lines." : search ? NO_RECENT_MATCH : "No logs yet."}</div>
         )}
       </div>
     </>
