@@ -35,9 +35,12 @@ export function expectComplaints(pattern) {
 export async function open(link) {
   const page = await (await browser.newContext({ viewport: { width: 1280, height: 800 } })).newPage();
   page.context().setDefaultTimeout(Number(ORLOP_TEST_PATIENCE) * 120_000);
-  page.on("console", (said) => ["error", "warning"].includes(said.type()) && complaints.push(said.text()));
-  page.on("pageerror", (error) => complaints.push(String(error)));
-  page.on("request", (asked) => new URL(asked.url()).origin === new URL(link).origin || complaints.push(asked.url()));
+  const isOurs = (url) => new URL(url).origin === new URL(link).origin;
+  // A sign-in provider's pages have their own warnings.
+  const complain = (text) => isOurs(page.url()) && complaints.push(text);
+  page.on("console", (said) => ["error", "warning"].includes(said.type()) && complain(said.text()));
+  page.on("pageerror", (error) => complain(String(error)));
+  page.on("request", (asked) => isOurs(asked.url()) || complaints.push(asked.url()));
   await page.goto(link);
   return page;
 }
