@@ -145,7 +145,7 @@ async function addSourceAndFollowBuild() {
   await examine(page, "add-source");
   await press(dialog, "Add");
 
-  await see(page, /^Missing variables: (TITLE, API_KEY|API_KEY, TITLE)$/);
+  await see(page, /TITLE.* API_KEY|API_KEY.* TITLE/);
   await examine(page, "rejected");
   await press(page, "Set the missing variables");
   await dialog.getByLabel("TITLE").fill("Notes from the shop");
@@ -172,9 +172,26 @@ async function commandLine() {
   assert.match(execFileSync("bash", ["-c", script], { env, encoding: "utf8" }), /compiled/);
 }
 
-async function administrator() {
-  const admin = await open(orlop("dashboard"));
-  await see(admin, "Overview");
+async function approval(admin) {
+  await go(page, "sources/blog");
+  await press(page, "Change the source of blog");
+  await dialog.getByLabel("Branch or tag").fill("imported");
+  await dialog.getByLabel("Access token").fill(GITEA_TOKEN);
+  await press(dialog, "Change");
+  await see(page, "An administrator must approve");
+  assert.equal(await page.getByRole("button", { name: /^Approve/ }).count(), 0);
+
+  await go(admin, "sources/blog");
+  await admin.getByRole("button", { name: /^Approve commit/ }).click();
+  await press(admin.getByRole("dialog"), "Approve");
+  await see(page, /^Last deployed commit: \w+ Use an imported image/);
+  await press(page, "Remove the source of blog");
+  await press(dialog, "Remove");
+  await see(page, "blog: removed the source");
+  expectComplaints(/status of 404/); // a poll of its logs can arrive after the removal
+}
+
+async function previewSettings(admin) {
   await go(admin, "apps/staging/previews");
   await press(admin, "Change previews of staging");
   await admin.getByLabel("Most previews at a time").fill("3");
@@ -195,7 +212,10 @@ try {
   await findTracebackAndRollBack();
   await addSourceAndFollowBuild();
   await commandLine();
-  await administrator();
+  const admin = await open(orlop("dashboard"));
+  await see(admin, "Overview");
+  await approval(admin);
+  await previewSettings(admin);
   assert.deepEqual(complaints, []);
 } catch (error) {
   for (const one of [forge, page]) console.log(one.url(), "shows:", await one.locator("body").innerText());

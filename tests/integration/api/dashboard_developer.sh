@@ -88,6 +88,9 @@ services:
     deploy: {update_config: {monitor: 1ms}}
 YAML
 push "Start a blog"
+git checkout -q -b imported
+sed -i 's/build: .*/image: webapp\n    entrypoint: [sleep, 1d]/' compose.yaml
+push "Use an imported image"
 
 echo "== sign-in"
 export PASSWORD=pass-$RANDOM-word

@@ -20,7 +20,7 @@ function Plan({ plan: { commit, current, changes, error, from_revision }, app }:
           ["New", commitText(commit)],
         ]}
       />
-      {changes && <pre class="output">{changes}</pre>}
+      {changes && <pre class="output">{changes.replace(/^ DRY-RUN MODE - +/gm, "")}</pre>}
       {error ? (
         <p class="notice bad">{`The commit would be rejected: ${error}`}</p>
       ) : (

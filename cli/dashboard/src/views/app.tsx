@@ -144,7 +144,7 @@ export function App({ cluster, name, tab }: { cluster: Cluster; name: string; ta
         note={`revision ${app.revision}, ${ago(app.updated_unix_ms)}`}
       >
         {seesNodes() && <SourceButtons app={name} />}
-        {app.revision > 1 && <ActionButton action={rollback(name)} />}
+        {app.revision > (preview ? 2 : 1) && <ActionButton action={rollback(name)} />}
         <ActionButton action={app.state === "stopped" ? start(name) : stop(name)} />
         <ActionButton action={preview ? closePreview(preview) : remove(name)} />
       </Head>

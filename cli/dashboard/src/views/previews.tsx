@@ -7,7 +7,7 @@ import { cluster } from "../model/cluster";
 import { ago, moment, span } from "../model/format";
 import { href } from "../model/location";
 import { previewVariablesOf } from "../model/rights";
-import { NOT_DEPLOYED, ofApp, type Status } from "../model/status";
+import { isUnhealthy, NOT_DEPLOYED, ofApp, ofSource, type Status } from "../model/status";
 import { type Action, ActionButton } from "../parts/action";
 import { Empty, Facts, Failure, Head, Omitted, State } from "../parts/basics";
 import { CheckField, fieldText, fieldWords, TextField } from "../parts/fields";
@@ -82,30 +82,26 @@ const disable = (app: string): Action => ({
   run: () => call("preview-configure", { app }).then(() => `${app}: disabled previews`),
 });
 
-/** "ready" only means that the data is copied, so the state of the preview's app is shown from then on. */
-function statusOf({ app, state, error }: Preview): Status {
+/** "ready" only means that the data is copied. From then on, the preview's source and its app have the state. */
+function statusOf({ app, state, error }: Preview, source?: SourceInfo): Status {
   if (state !== "ready") return { tone: error ? "bad" : "busy", word: state };
+  if (source && source.state !== "current") return ofSource(source.state);
   const all = cluster.get();
-  const deployed = all?.apps.find(({ name }) => name === app);
-  return all && deployed
-    ? ofApp(
-        deployed,
-        all.services.filter((s) => s.app === app),
-      )
-    : NOT_DEPLOYED;
+  const deployed = all?.apps.find(({ name, services }) => name === app && services > 0);
+  return all && deployed ? ofApp(deployed, all.services.filter((s) => s.app === app)) : NOT_DEPLOYED;
 }
 
 export const expiryOf = ({ expires_unix_ms, pull_request }: Preview) =>
   expires_unix_ms ? `expires ${moment(expires_unix_ms)}` : `removed when pull request #${pull_request} is closed`;
 
-function Row({ preview }: { preview: Preview }) {
+function Row({ preview, source }: { preview: Preview; source?: SourceInfo }) {
   const { app, original, url, pull_request, title, created_unix_ms, error } = preview;
   return (
     <article aria-label={app}>
       <div class="row">
         <div>
           <h3>
-            <a href={href(["apps", app])}>{app}</a> <State of={statusOf(preview)} />
+            <a href={href(["apps", app])}>{app}</a> <State of={statusOf(preview, source)} />
           </h3>
           {pull_request > 0 && <p>{`#${pull_request} ${title}`}</p>}
           <p class="muted">{`Copy of ${original}, created ${ago(created_unix_ms)}, ${expiryOf(preview)}`}</p>
@@ -115,14 +111,16 @@ function Row({ preview }: { preview: Preview }) {
             {url}
           </a>
         )}
+        {source && <a class="button" href={href(["sources", app])}>Deployments</a>}
         {preview.state !== "removing" && <ActionButton action={closePreview(preview)} />}
       </div>
-      <Failure error={error} />
+      <Failure error={error || (source && isUnhealthy(ofSource(source.state)) ? source.detail : "")} />
     </article>
   );
 }
 
 function List({ list, none }: { list: PreviewList; none: string }) {
+  const sources = useAnswer("source-list", {}, EVERY_MS).answer?.sources;
   return (
     <>
       {list.errors.map(({ app, text }) => (
@@ -130,7 +128,7 @@ function List({ list, none }: { list: PreviewList; none: string }) {
       ))}
       <div class="card stack">
         {list.previews.map((preview) => (
-          <Row key={preview.app} preview={preview} />
+          <Row key={preview.app} preview={preview} source={sources?.find(({ app }) => app === preview.app)} />
         ))}
         {!list.previews.length && <Empty>{none}</Empty>}
       </div>

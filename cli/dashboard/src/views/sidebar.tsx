@@ -69,6 +69,7 @@ const logOut = () =>
 export function Sidebar() {
   const now = useValue(place);
   const who = useValue(me);
+  const userName = who?.user || who?.tenant;
   const [open, setOpen] = useState(false);
   const other = useValue(theme) === "dark" ? "Light" : "Dark";
   useEffect(() => setOpen(false), [now]);
@@ -96,7 +97,9 @@ export function Sidebar() {
         ))}
       </nav>
       <div class="who">
-        <span class="muted">{who?.user || who?.tenant ? `${who.user || who.tenant} (${who.role})` : who?.role}</span>
+        <span class="muted">
+{userName && <span class="name" title={userName}>{`${userName} `}</span>}
+{userName ? `(${who?.role})` : who?.role}</span>
         <button
           type="button"
           class="plain"

@@ -90,9 +90,11 @@ const remove = (app: string): Action => ({
 
 function Obstacles({ app, run }: { app: string; run: SourceRun }) {
   const { commit, error, errors, missing_variables, needs_approval } = run;
+  const reasons = errors.length ? errors : [error];
+  const listsAll = missing_variables.every((name) => reasons.join().includes(name)); // a long reason is truncated
   const lines = [
-    ...(errors.length ? errors : [error]),
-    missing_variables.length ? `Missing variables: ${missing_variables.join(", ")}` : "",
+    ...reasons,
+    !listsAll ? `Missing variables: ${missing_variables.join(", ")}` : "",
     needs_approval ? "An administrator must approve the access that this commit asks for." : "",
   ];
   return (
