@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Previews: those of all apps, and those of one app with their settings and variables.
 import { call } from "../link/api";
-import type { Preview, PreviewList, PreviewSettings } from "../link/messages";
+import type { Preview, PreviewList, PreviewSettings, SourceInfo } from "../link/messages";
 import { useAnswer } from "../link/poll";
 import { cluster } from "../model/cluster";
 import { ago, moment, span } from "../model/format";
