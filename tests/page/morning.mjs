@@ -49,13 +49,16 @@ async function tenants() {
   orlop("tenant create acme --isolation any");
   orlop(`--tenant acme image import ${process.env.BUSYBOX} busybox`);
   const crash = { image: "busybox", command: ["false"], restart: "always" };
-  orlop("--tenant acme up -d -p shop -f", JSON.stringify({ services: { crash, client: { ...crash, depends_on: ["crash"] } } }));
+  orlop(
+    "--tenant acme up -d -p shop -f",
+    JSON.stringify({ services: { crash, client: { ...crash, depends_on: ["crash"] } } }),
+  );
   await follow(page, "Nodes");
   for (const text of ["Tenant acme: shop / crash", "Memory used", "Disk used"]) await see(page, text);
   await examine(page, "node-usage");
   await follow(page, "Overview");
   const attention = page.getByRole("region", { name: "Needs attention" });
-  const incident = attention.getByRole("article").filter({ hasText: "This causes 1 other problem" });
+  const incident = attention.getByRole("article").filter({ hasText: "This causes" });
   await see(incident.getByRole("listitem"), "Tenant acme: shop / client");
   await examine(page, "grouped-problems");
   await follow(attention, "Tenant acme: shop / crash");

@@ -11,14 +11,19 @@ export interface Incident {
 
 export const appOf = (p: Problem) => (p.tenant ? `${p.tenant}@${p.app}` : p.app);
 export const subjectOf = (p: Problem) => p.node || `${appOf(p)}/${p.service}`;
-/** As in Problem.cause. */
 export const keyOf = (p: Problem) => `${p.code}/${appOf(p)}/${p.service}/${p.node}`;
+
+/** `cause` has the app's name without its tenant, which is the tenant of the effect. */
+function causeKeyOf({ cause, tenant }: Problem) {
+  const [code, app, ...rest] = cause.split("/");
+  return tenant && app ? [code, `${tenant}@${app}`, ...rest].join("/") : cause;
+}
 
 /** A problem whose cause is not listed, or is part of a cycle, is its own root: no problem is ever hidden. */
 function rootOf(problem: Problem, byKey: Map<string, Problem>) {
   const seen = new Set([problem]);
   let root = problem;
-  for (let cause = byKey.get(root.cause); cause; cause = byKey.get(root.cause)) {
+  for (let cause = byKey.get(causeKeyOf(root)); cause; cause = byKey.get(causeKeyOf(root))) {
     if (seen.has(cause)) return problem;
     seen.add(cause);
     root = cause;

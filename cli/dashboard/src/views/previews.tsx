@@ -88,7 +88,12 @@ function statusOf({ app, state, error }: Preview, source?: SourceInfo): Status {
   if (source && source.state !== "current") return ofSource(source.state);
   const all = cluster.get();
   const deployed = all?.apps.find(({ name, services }) => name === app && services > 0);
-  return all && deployed ? ofApp(deployed, all.services.filter((s) => s.app === app)) : NOT_DEPLOYED;
+  return all && deployed
+    ? ofApp(
+        deployed,
+        all.services.filter((s) => s.app === app),
+      )
+    : NOT_DEPLOYED;
 }
 
 export const expiryOf = ({ expires_unix_ms, pull_request }: Preview) =>
@@ -111,7 +116,11 @@ function Row({ preview, source }: { preview: Preview; source?: SourceInfo }) {
             {url}
           </a>
         )}
-        {source && <a class="button" href={href(["sources", app])}>Deployments</a>}
+        {source && (
+          <a class="button" href={href(["sources", app])}>
+            Deployments
+          </a>
+        )}
         {preview.state !== "removing" && <ActionButton action={closePreview(preview)} />}
       </div>
       <Failure error={error || (source && isUnhealthy(ofSource(source.state)) ? source.detail : "")} />

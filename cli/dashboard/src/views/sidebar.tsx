@@ -98,8 +98,9 @@ export function Sidebar() {
       </nav>
       <div class="who">
         <span class="muted">
-{userName && <span class="name" title={userName}>{`${userName} `}</span>}
-{userName ? `(${who?.role})` : who?.role}</span>
+          {userName && <span class="name" title={userName}>{`${userName} `}</span>}
+          {userName ? `(${who?.role})` : who?.role}
+        </span>
         <button
           type="button"
           class="plain"
