@@ -10,7 +10,10 @@ wrong() { echo "FAILED: $*" && bad=1; }
 # What a browser downloads. It accepts Brotli over HTTPS and from loopback; other clients get gzip.
 size=$(cat "$www"/*.br "$www"/*.woff2 | wc -c)
 echo "compressed: $size bytes; with gzip: $(cat "$www"/*.gz "$www"/*.woff2 | wc -c)"
-[ "$size" -le 300000 ] || wrong "the page is larger than 300 kB"
+# The manual is loaded only when it is opened, and grows with the documentation, so it has its own limit.
+manual=$(wc -c <"$www/manual.json.br")
+[ $((size - manual)) -le 180000 ] || wrong "the page is larger than 180 kB without the manual"
+[ "$manual" -le 150000 ] || wrong "the manual is larger than 150 kB"
 ! grep -n '"resolved"' cli/dashboard/package-lock.json tests/page/package-lock.json || wrong "a lock file names a registry"
 ! grep -rnE 'innerHTML|InnerHTML|outerHTML|insertAdjacentHTML' cli/dashboard/src || wrong "text must not become markup"
 for folder in cli/dashboard tests/page; do

@@ -61,7 +61,7 @@ async function tenants() {
   const incident = attention.getByRole("article").filter({ hasText: "This causes" });
   await see(incident.getByRole("listitem"), "Tenant acme: shop / client");
   await examine(page, "grouped-problems");
-  await follow(attention, "Tenant acme: shop / crash");
+  await follow(incident.getByRole("heading"), "Tenant acme: shop / crash");
   await page.getByRole("article", { name: "crash" }).waitFor();
   await follow(page, "Overview");
   await see(incident.getByRole("heading"), /^shop \/ crash$/);
