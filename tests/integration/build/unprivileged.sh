@@ -59,6 +59,15 @@ case_a_token_builds_and_deploys_its_app() {
     expect_output 0 "^two$" orlop exec -T web cat /file </dev/null
     expect_output 0 "deployer shop, builds" orlop token ls
 
+    # Neither kind of build takes the app back to its own earlier image.
+    expect_code 0 orlop up --build
+    echo three >file
+    expect_code 0 orlop --context shop up
+    expect_output 0 "^three$" orlop exec -T web cat /file </dev/null
+    echo four >file
+    expect_code 0 orlop up
+    expect_output 0 "^four$" orlop exec -T web cat /file </dev/null
+
     context plain --app shop
     expect_output 7 "created without --build" orlop --context plain up --build
     expect_output 2 "--build needs --app" orlop token create --role viewer --build
