@@ -13,5 +13,10 @@
 #define PREVIEW_COPYING "copying"
 #define PREVIEW_READY "ready"
 #define PREVIEW_REMOVING "removing"
+/* A list has one of these instead of "ready" while the preview does not serve its last deployment. */
+#define PREVIEW_EMPTY "empty"
+#define PREVIEW_STARTING "starting"
+#define PREVIEW_FAILED "failed"
+#define PREVIEW_UNKNOWN "unknown"
 
 #endif

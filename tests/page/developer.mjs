@@ -70,7 +70,7 @@ async function openPreview() {
 
   const preview = page.getByRole("article", { name: "staging-pr-1" });
   await see(preview, `#1 ${TITLE}`);
-  await see(preview, /^running$/);
+  await see(preview, /^ready$/);
   const url = await preview.getByRole("link", { name: /preview\.localhost/ }).getAttribute("href");
   await examine(page, "previews");
   await reloadUntil(site, url, /Welcome, version 2\s+Test teapot/);

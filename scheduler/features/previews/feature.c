@@ -5,8 +5,11 @@
 
 #include "driver.h"
 #include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "proto/codec/list_limit.h"
+#include "proto/model/preview.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/status.h"
 #include "scheduler/api/write.h"
 #include "scheduler/features/descriptors.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
@@ -52,7 +55,39 @@ static void close_preview(struct sched *s, struct bus_stream *stream, const Prot
 
 /* --- the list -------------------------------------------------------------------------------- */
 
-static Orlop__Preview *describe_preview(const struct sched *s, const Orlop__Preview *row,
+struct described_preview {
+    Orlop__Preview *preview;
+    struct arena *arena;
+};
+
+static void set_state(const struct described_preview *d, const char *state) {
+    d->preview->state = arena_strdup(d->arena, state);
+}
+
+static void report_failure(const struct described_preview *d, const Orlop__ServiceStatus *s) {
+    auto_free char *text =
+        mem_printf("service %s: %s", s->service, *s->update_text ? s->update_text : s->detail);
+    set_state(d, PREVIEW_FAILED);
+    if (text) d->preview->error = arena_strdup(d->arena, text);
+}
+
+/* The stored state only says that the preview accepts deployments. */
+static void set_state_from_services(void *ctx, const Orlop__AppStatusAnswer *status) {
+    const struct described_preview *d = ctx;
+    bool has_replicas = false;
+    for (size_t i = 0; i < status->n_services; i++) {
+        const Orlop__ServiceStatus *s = status->services[i];
+        if (s->failed || *s->update_text) {
+            report_failure(d, s);
+            return;
+        }
+        if (!s->settled) set_state(d, PREVIEW_STARTING);
+        has_replicas |= s->replicas > 0;
+    }
+    if (!has_replicas) set_state(d, PREVIEW_EMPTY);
+}
+
+static Orlop__Preview *describe_preview(struct sched *s, const Orlop__Preview *row,
                                         struct arena *a) {
     char url[PREVIEW_URL_MAX];
     Orlop__Preview *m = arena_alloc(a, sizeof *m);
@@ -61,6 +96,13 @@ static Orlop__Preview *describe_preview(const struct sched *s, const Orlop__Prev
     m->n_image_names = m->n_image_digests = 0;
     m->url = arena_strdup(a, previews_url(&s->state, row->app, url));
     m->error = arena_strdup(a, preview_driver_error(driver_of(s), row->app));
+    if (!str_eq(row->state, PREVIEW_READY)) return m;
+
+    struct described_preview d = {m, a};
+    if (!state_app(&s->state, row->app))
+        set_state(&d, PREVIEW_EMPTY);
+    else if (app_status_read(s, row->app, set_state_from_services, &d) < 0)
+        set_state(&d, PREVIEW_UNKNOWN);
     return m;
 }
 

@@ -56,7 +56,7 @@ case_the_leader_dies_during_the_copy() {
     expect_output 1 "not ready" o -p shop-a up
     replace_leader
     expect_code 0 in_app shop 'rm /hold'
-    eventually '^a ready$' state
+    eventually '^a empty$' state
     expect_output 0 "^https://shop-a.$domain$" o preview up a
     eventually '^original$' get a
     expect_empty "snapshots" o snapshot ls -q

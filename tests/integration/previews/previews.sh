@@ -96,7 +96,12 @@ case_no_revision_has_the_originals_secrets() {
     expect_absent "the first revision" real echo "$out"
     expect_code 0 orlop app rollback shop-a --to 1
     expect_empty "its containers" orlop -p shop-a ps -q
+    expect_output 0 " a +empty " orlop preview ls
+    with 'command: ["false"], restart: "no"'
+    expect_code 6 orlop "${more[@]}" preview up a
+    expect_output 0 " a +failed " orlop preview ls
     expect_code 0 orlop preview up a
+    eventually " a +ready " orlop preview ls
     expect "starts with the original's key" 1 "$(in_app shop-a 'grep -c real /data/starts')"
 }
 

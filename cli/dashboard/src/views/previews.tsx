@@ -3,11 +3,10 @@
 import { call } from "../link/api";
 import type { Preview, PreviewList, PreviewSettings, SourceInfo } from "../link/messages";
 import { useAnswer } from "../link/poll";
-import { cluster } from "../model/cluster";
 import { ago, moment, span } from "../model/format";
 import { href } from "../model/location";
 import { previewVariablesOf } from "../model/rights";
-import { isUnhealthy, NOT_DEPLOYED, ofApp, ofSource, type Status } from "../model/status";
+import { isUnhealthy, NOT_DEPLOYED, ofSource, type Status } from "../model/status";
 import { type Action, ActionButton } from "../parts/action";
 import { Empty, Facts, Failure, Head, Omitted, State } from "../parts/basics";
 import { CheckField, fieldText, fieldWords, TextField } from "../parts/fields";
@@ -82,18 +81,13 @@ const disable = (app: string): Action => ({
   run: () => call("preview-configure", { app }).then(() => `${app}: disabled previews`),
 });
 
-/** "ready" only means that the data is copied. From then on, the preview's source and its app have the state. */
-function statusOf({ app, state, error }: Preview, source?: SourceInfo): Status {
-  if (state !== "ready") return { tone: error ? "bad" : "busy", word: state };
-  if (source && source.state !== "current") return ofSource(source.state);
-  const all = cluster.get();
-  const deployed = all?.apps.find(({ name, services }) => name === app && services > 0);
-  return all && deployed
-    ? ofApp(
-        deployed,
-        all.services.filter((s) => s.app === app),
-      )
-    : NOT_DEPLOYED;
+/** The source of a pull request knows more: whether the newest commit is the one that serves. */
+function statusOf({ state, error }: Preview, source?: SourceInfo): Status {
+  const acceptsDeployments = state !== "copying" && state !== "removing";
+  if (acceptsDeployments && source && source.state !== "current") return ofSource(source.state);
+  if (state === "empty") return NOT_DEPLOYED;
+  if (state === "ready") return { tone: "good", word: state };
+  return { tone: error ? "bad" : "busy", word: state };
 }
 
 export const expiryOf = ({ expires_unix_ms, pull_request }: Preview) =>
