@@ -104,7 +104,8 @@ enum commit_release commit_release_of(struct sched *s, const char *app, const Or
     }
 
     if (app_history_has_failed(a, written) || *written->revert_reason) {
-        snprintf(detail, ERR_TEXT_MAX, "the commit's update has failed; see `orlop status`");
+        snprintf(detail, ERR_TEXT_MAX, "the commit's update has failed; see `orlop -p %s why`",
+                 app);
         return COMMIT_FAILED;
     }
 

@@ -23,7 +23,7 @@ static const struct {
     [STATUS_PENDING] = {"pending", "running", "Deploying"},
     [STATUS_SUCCESS] = {"success", "success", "The release serves"},
     [STATUS_REJECTED] = {"failure", "failed", "The commit was rejected; see orlop source logs"},
-    [STATUS_FAILED] = {"failure", "failed", "The rollout has failed; see orlop status"},
+    [STATUS_FAILED] = {"failure", "failed", "The rollout has failed; see orlop why"},
     [STATUS_CANCELED] = {"error", "canceled", "Replaced or stopped before it served"},
 };
 
