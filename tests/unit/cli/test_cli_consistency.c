@@ -85,6 +85,9 @@ static void assert_no_violations(void) {
 
 static void test_letters_abbreviate_the_same_options(void **state) {
     static const char *const meanings[128] = {
+        ['A'] = "after-context",
+        ['B'] = "before-context",
+        ['C'] = "around",
         ['H'] = "host",
         ['L'] = "follow-link",
         ['P'] = "service-ports",
@@ -96,7 +99,7 @@ static void test_letters_abbreviate_the_same_options(void **state) {
         ['e'] = "env",
         ['f'] = "file,filter,follow,force,format",
         ['h'] = "help",
-        ['i'] = "input,interactive",
+        ['i'] = "ignore-case,input,interactive",
         ['l'] = "label,link",
         ['m'] = "memory,message",
         ['n'] = "tail",
