@@ -12,7 +12,7 @@ const quoted = (word: string) => (/^[\w.:@/-]+$/.test(word) ? word : `'${word.re
 /** The token goes to the standard input, so that it is not in the process's arguments. */
 function commandOf({ hosts, token }: ContextInvitation) {
   const options = hosts.map((host) => `--host ${quoted(host)}`).join(" ");
-  return `orlop context create team ${options} --token - <<< ${quoted(token)}`;
+  return `orlop context create team --replace ${options} --token - <<< ${quoted(token)}`;
 }
 
 export function CommandLine() {
