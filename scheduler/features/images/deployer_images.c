@@ -30,7 +30,7 @@ static bool is_used_by_others(const struct state *s, const char *app, const char
     return false;
 }
 
-/* Only an administrator can promote. */
+/* A promotion has checked the right to both apps. */
 static bool was_promoted_to(const struct state *s, const char *app, const char *digest) {
     const Orlop__StoredSource *source = map_get(&s->sources, app);
     const Orlop__Promotion *p = source ? source->promotion : NULL;
