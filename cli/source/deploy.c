@@ -135,7 +135,7 @@ static void report_all_obstacles(struct pipeline_run *run) {
     options.survey = true;
     const bool has_app = project_load_quietly(&run->cli, &options, &p) == 0 &&
                          compose_to_manifest(p, &run->arena, &app) == 0;
-    if (p) (void) !obstacles_check_missing_values(p);
+    if (p) (void) !obstacles_check_missing_values(p, run->job->preview_of);
     (void) !unavailable_check_errors(run->unavailable, &run->report->temporary);
 
     if (has_app && !run->job->promotion) (void) !obstacles_check_builds(run->job->settings, p, app);
@@ -159,7 +159,7 @@ static int load_and_deploy(struct pipeline_run *run) {
     int r = project_load(&run->cli, &run->options, &p);
     if (!r && compose_to_manifest(p, &run->arena, &app) < 0) r = EXIT_MANIFEST;
     if (p) compose_print_issues(p, stderr);
-    if (!r) r = obstacles_check_unset_variables(p);
+    if (!r) r = obstacles_check_unset_variables(p, run->job->preview_of);
 
     const bool is_loaded = r == 0;
     if (is_loaded) r = deploy_app(run, p, app);

@@ -14,50 +14,61 @@ enum { NAMES_BYTES = 300 };
 
 /* --- variables and files --------------------------------------------------------------------- */
 
-static int fail_with_names(const struct strv *names) {
+/* A preview's variables come from its original, where they are separate from the original's own. */
+static char *env_command(const char *app, const char *preview_of, const char *verb) {
+    return need(*preview_of ? mem_printf("orlop -p %s env %s --previews", preview_of, verb)
+                            : mem_printf("orlop -p %s env %s", app, verb));
+}
+
+static char *set_command(const char *preview_of) {
+    return *preview_of ? env_command("", preview_of, "set") : need(mem_strdup("orlop env set"));
+}
+
+static int fail_with_names(const struct strv *names, const char *preview_of) {
+    auto_free char *command = set_command(preview_of);
     char text[NAMES_BYTES];
     str_join(names->v, names->n, text, sizeof text);
     report_set_missing_variables(names);
     if (names->n == 1)
         return cli_fail(EXIT_MANIFEST,
-                        "variable %s is not set; store it with `orlop env set`, or write ${NAME:-}",
-                        text);
-    return cli_fail(
-        EXIT_MANIFEST,
-        "%zu variables are not set; store them with `orlop env set`, or write ${NAME:-}: %s",
-        names->n, text);
-}
-
-static int fail_with_file(const char *app, const char *path) {
-    if (str_eq(path, ".env")) /* the app's variables take its place */
-        return cli_fail(EXIT_MANIFEST,
-                        ".env is not in the repository; store its variables with "
-                        "`orlop -p %s env import .env`",
-                        app);
+                        "variable %s is not set; store it with `%s`, or write ${NAME:-}", text,
+                        command);
     return cli_fail(EXIT_MANIFEST,
-                    "%s is not in the repository; store it with `orlop -p %s env set --path %s`",
-                    path, app, path);
+                    "%zu variables are not set; store them with `%s`, or write ${NAME:-}: %s",
+                    names->n, command, text);
 }
 
-int obstacles_check_missing_values(const struct compose_project *survey) {
+static int fail_with_file(const char *app, const char *preview_of, const char *path) {
+    const bool is_env = str_eq(path, ".env"); /* the app's variables take its place */
+    auto_free char *command = env_command(app, preview_of, is_env ? "import" : "set");
+    if (is_env)
+        return cli_fail(EXIT_MANIFEST,
+                        ".env is not in the repository; store its variables with `%s .env`",
+                        command);
+    return cli_fail(EXIT_MANIFEST, "%s is not in the repository; store it with `%s --path %s`",
+                    path, command, path);
+}
+
+int obstacles_check_missing_values(const struct compose_project *survey, const char *preview_of) {
     auto_strv struct strv variables = {0}, files = {0};
     ensure(compose_missing_variables(survey, &variables) == 0 &&
            compose_missing_files(survey, &files) == 0);
     if (!variables.n && !files.n) return 0;
 
     report_forget_errors(); /* most follow from these */
-    if (variables.n) (void) fail_with_names(&variables);
-    for (size_t i = 0; i < files.n; i++) (void) fail_with_file(compose_name(survey), files.v[i]);
+    if (variables.n) (void) fail_with_names(&variables, preview_of);
+    for (size_t i = 0; i < files.n; i++)
+        (void) fail_with_file(compose_name(survey), preview_of, files.v[i]);
     return EXIT_MANIFEST;
 }
 
-int obstacles_check_unset_variables(const struct compose_project *p) {
+int obstacles_check_unset_variables(const struct compose_project *p, const char *preview_of) {
     const struct compose_issue *issues;
+    auto_free char *command = set_command(preview_of);
     for (size_t i = 0, n = compose_issues(p, &issues); i < n; i++)
         if (str_eq(issues[i].kind, "unset"))
-            return cli_fail(EXIT_MANIFEST,
-                            "%.*s; store it with `orlop env set`, or write ${NAME:-}",
-                            (int) strcspn(issues[i].text, ":"), issues[i].text);
+            return cli_fail(EXIT_MANIFEST, "%.*s; store it with `%s`, or write ${NAME:-}",
+                            (int) strcspn(issues[i].text, ":"), issues[i].text, command);
     return 0;
 }
 

@@ -8,10 +8,12 @@
 #include "cli/compose/compose.h"
 #include "source.pb-c.h"
 
-/* SURVEY was loaded with that option. */
-must_use int obstacles_check_missing_values(const struct compose_project *survey);
+/* SURVEY was loaded with that option. PREVIEW_OF is the original app, or "". */
+must_use int obstacles_check_missing_values(const struct compose_project *survey,
+                                            const char *preview_of);
 /* An unset variable is an error for a source: a .env that Git ignores would otherwise empty a running app's passwords. */
-must_use int obstacles_check_unset_variables(const struct compose_project *p);
+must_use int obstacles_check_unset_variables(const struct compose_project *p,
+                                             const char *preview_of);
 /* ACCEPTED may be NULL. */
 must_use int obstacles_check_kept_variables(const Orlop__App *accepted, const Orlop__App *app);
 must_use int obstacles_check_builds(const Orlop__SourceSettings *m, struct compose_project *p,

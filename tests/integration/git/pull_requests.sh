@@ -238,7 +238,7 @@ case_previews_have_their_own_key() {
     deploy vault github
     expect_code 0 enable vault
     open_pulls 1 && sync_source vault
-    eventually '^rejected .*TOKEN is not set' field vault-pr-1 '.state + " " + .detail'
+    eventually '^rejected .*TOKEN is not set.*orlop -p vault env set --previews' field vault-pr-1 '.state + " " + .detail'
     expect_code 0 orlop -p vault env set --previews TOKEN=preview
     expect_output 3 "secrets.env .*source key --previews vault" orlop source sync --redeploy vault-pr-1
 
