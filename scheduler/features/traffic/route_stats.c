@@ -83,7 +83,8 @@ static void add_history(struct route_sum *sum, const Orlop__RouteStats *m) {
 /* An older node does not say which steps of its last hour it has measured, so all of them count. */
 static void add_measured_steps(struct stats_call *call, const Orlop__RouteStatsList *list) {
     for (size_t i = 0; i < REQUEST_STEPS; i++)
-        call->measured[i] |= i < list->n_step_measured ? list->step_measured[i] : !call->request.hours;
+        call->measured[i] |=
+            i < list->n_step_measured ? list->step_measured[i] : !call->request.hours;
 }
 
 static void on_node_stats(struct gather *g, const char *node, const void *message) {
