@@ -1,4 +1,4 @@
-# The merge gate for each change, and the other tiers and the long forms each week. actionlint checks this file; it has not run on GitHub.
+# The merge gate for each change; all tiers and the long forms each week and for a release. actionlint checks this file; it has not run on GitHub.
 name: tests
 
 on:
@@ -8,6 +8,7 @@ on:
   schedule:
     - cron: "17 1 * * 6"
   workflow_dispatch:
+  workflow_call: # release.yml
 
 permissions:
   contents: read
@@ -29,9 +30,9 @@ jobs:
         shell: bash
         run: |
           commands() {
-            case $GITHUB_EVENT_NAME in
-            schedule | workflow_dispatch)
-              printf '%s\n' "tests/run --second release" "tests/run --third "{release,debian,vm}
+            case $GITHUB_EVENT_NAME:$GITHUB_REF_TYPE in
+            schedule:* | workflow_dispatch:* | *:tag)
+              printf '%s\n' tests/run "tests/run --second release" "tests/run --third "{release,debian,vm}
               sed -n 's|^\([a-z0-9]*\)/.*|tests/run --full \1|p' tests/full/list | sort -u
               ;;
             *) printf '%s\n' tests/run "tests/run --changed "{release,sanitizers,tidy} ;;
@@ -66,7 +67,7 @@ jobs:
       - run: $COMMAND
         env:
           COMMAND: ${{ matrix.command }}
-          ORLOP_BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
+          ORLOP_BASE: ${{ github.event.pull_request.base.sha || (github.ref_type == 'branch' && github.event.before) || '' }}
       - uses: actions/upload-artifact@v6
         if: ${{ !cancelled() }}
         with:
