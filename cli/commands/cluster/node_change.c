@@ -212,7 +212,7 @@ static int demote_one(void *ctx, struct client *c, char *name, struct arena *a) 
     int r = client_call(c, ORLOP__METHOD__MEMBER_REMOVE, &q, a, &answer);
     if (!r) printf("%s is no longer a scheduler\n", name);
     if (!r)
-        fputs("Contexts and deploy tokens do not learn of new schedulers; create them again.\n",
+        fputs("A context or deploy token that knows no other scheduler must be created again.\n",
               stderr);
     return r;
 }

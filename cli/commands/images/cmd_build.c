@@ -19,7 +19,7 @@ static const struct opt others[] = {
     {0, "provenance", NULL, OPT_REFUSED, NULL, "attestations are not generated"},
     {0, "sbom", NULL, OPT_REFUSED, NULL, "attestations are not generated"},
     {0, "ssh", NULL, OPT_REFUSED, NULL, "set build.ssh in the Compose file"},
-    {'m', "memory", NULL, OPT_REFUSED, NULL, "build steps have no memory limit"},
+    {'m', "memory", NULL, OPT_REFUSED, NULL, "the node's ORLOP_BUILD_MEMORY limits build steps"},
     {0}};
 
 static const struct usage usage = {
