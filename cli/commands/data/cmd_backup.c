@@ -174,7 +174,9 @@ static int send_setup(struct cli *cli, Orlop__BackupSettings *settings, bool for
     if (r) return r;
     print_status(status);
     if (settings->repository)
-        puts("\nKeep the address, the credentials and the passphrase outside this cluster.");
+        puts("\nKeep the address, the credentials and the passphrase outside this cluster.\n"
+             "Each node with data can read and delete all backups; append-only storage prevents "
+             "the deletion.");
     return 0;
 }
 

@@ -15,7 +15,7 @@ static const struct usage clone_usage = {
     .line = "clone [OPTIONS] APP NEW-APP [SERVICE...]",
     .summary = "Run a copy of an app, with copies of its volumes and files. The clone has its\n"
                "own networks and ports, and no routes or schedules. With SERVICEs, it has only\n"
-               "those.",
+               "those. It has the original's secrets, and can reach the same external systems.",
     .examples = "orlop clone shop shop-test\n"
                 "orlop clone shop monday --snapshot before-upgrade --node m3\n"
                 "orlop clone shop yesterday db --backup latest",
@@ -92,6 +92,9 @@ int cmd_clone(struct cli *cli, int argc, char **argv) {
     if (!r && q.n_services) r = client_require_feature(c, GATED_CLONE_SERVICES);
     if (r) return r;
     r = begin_clone(c, q, backup);
+    if (!r)
+        render_message("The clone has the original's secrets, and can reach the same external "
+                       "systems. A preview gets its own secrets.");
     if (!r && !detach) r = swap_follow(c, q.name, timeout_s);
     return r;
 }

@@ -39,6 +39,9 @@ static void print_plan(const Orlop__BackupPlan *m) {
     for (size_t i = 0; i < m->n_steps; i++) printf("  %s\n", render_printable(m->steps[i]));
     for (size_t i = 0; i < m->n_warnings; i++)
         printf("warning: %s\n", render_printable(m->warnings[i]));
+    if (!m->resumes)
+        puts("Apps and jobs start with their real credentials. For a drill, block the nodes' "
+             "access to external systems first.");
     fflush(stdout);
 }
 

@@ -219,6 +219,9 @@ static int show_or_update_routing(struct client *c, const struct routing_wish *w
     if (!r) r = route_acme_check_stored(c, q.wanted, a);
     if (!r) warn_of_dropped_settings(w, &was, q.wanted);
     if (!r) node_programs_warn_routes(c, q.wanted);
+    if (!r && w->sandbox_domain && !str_eq(w->sandbox_domain, "none"))
+        render_message("Anyone who knows a sandbox's ID can reach its ports, unless it was created "
+                       "with allowPublicTraffic: false.");
     return r;
 }
 

@@ -358,12 +358,12 @@ static void check_firewalls(const struct checker *l) {
                "ufw blocks incoming connections: open the cluster ports; 'orlop up' prints the "
                "command for published ports");
     if (firewalld)
-        report(
-            l, DOCTOR_NOTE, "firewall",
-            "firewall-cmd --permanent --add-port=7670-7671/tcp --add-port=7671-7672/udp && "
-            "firewall-cmd --reload",
-            "firewalld blocks incoming connections: open the cluster ports; 'orlop up' prints the "
-            "command for published ports");
+        report(l, DOCTOR_NOTE, "firewall",
+               "firewall-cmd --permanent --add-port=7670-7671/tcp --add-port=7671-7672/udp && "
+               "firewall-cmd --reload",
+               "with firewalld, containers can reach all services of this host. "
+               "It blocks incoming connections: open the cluster ports; 'orlop up' prints the "
+               "command for published ports");
     if (!closed && !firewalld) report(l, DOCTOR_OK, "firewall", "", "neither ufw nor firewalld");
 }
 
