@@ -33,8 +33,8 @@ static bool adds_capacity(const struct task *t) {
 
 void check_release(const struct change *c) {
     if (c->kind != CHANGE_APP_APPLIED && c->kind != CHANGE_UPDATE && c->kind != CHANGE_JOB_RUN &&
-        c->kind != CHANGE_TASK_CREATED && c->kind != CHANGE_SWAP &&
-        c->kind != CHANGE_APP_REMOVING && c->kind != CHANGE_RELEASE)
+        c->kind != CHANGE_TASK_CREATED && c->kind != CHANGE_TASK_ASSIGNED &&
+        c->kind != CHANGE_SWAP && c->kind != CHANGE_APP_REMOVING && c->kind != CHANGE_RELEASE)
         return;
     if (c->kind == CHANGE_UPDATE || c->kind == CHANGE_SWAP) sim_trace("%s", c->text);
     const struct service *api = state_service(&check_truth, "one", "api");
@@ -53,7 +53,10 @@ void check_release(const struct change *c) {
     check.accepted_releases |= UINT64_C(1) << known->accepted % 64;
     unsigned release = known->accepted;
     if (c->kind == CHANGE_JOB_RUN) release = release_of(c->service->oneoff, c->service);
-    if (c->kind == CHANGE_TASK_CREATED && c->service == api &&
+    /* While its old network is retired, the service has only the candidate's definition. Such a task may wait, but not start. */
+    const bool begins =
+        c->kind == (api->update.unrunnable ? CHANGE_TASK_ASSIGNED : CHANGE_TASK_CREATED);
+    if (begins && c->service == api &&
         (update_has_failed(api) || (canary_is_active(api) && adds_capacity(c->task))))
         release = release_of(c->task->spec, api);
     if (release != known->accepted)
