@@ -5,7 +5,7 @@ app diff, app history, app ls, audit, backup ls, backup state, backup status, ca
 data ls, doctor, env ls, events, export, help, image history, image inspect, image ls, image save, images, inspect, job history, job ls, logs, ls,
 network inspect, network ls, node inspect, node ls, port, port-forward, preview ls, ps, route logs, route ls, route stats, sandbox ls, secret inspect, secret ls,
 sim, snapshot inspect, snapshot ls, stats, status, system df, task inspect, task ls, tenant inspect, tenant ls, token ls, top, version,
-image outdated, silence ls, source logs, source ls, source webhook, syslog status, tenant usage, user ls, volume inspect, volume ls, volumes, wait, webhook ls, why
+image outdated, silence ls, source logs, source ls, source webhook, sso ls, sso show, syslog status, tenant usage, user ls, volume inspect, volume ls, volumes, wait, webhook ls, why
 """
 
 # Mutating commands, and why they are not steps.
