@@ -1,6 +1,7 @@
 #!/bin/bash
 # manual.sh [PAGE...]: the examples of README.md and of the manual do what their pages show (lib/page.sh). A PAGE is a name as
 # `cluster`; without one, all that have examples. ORLOP_MANUAL=long has the micro-VM, too, emulated where there is no KVM.
+# tutorial.sh runs the pages tutorial and chores.
 . "$(dirname "$0")/../../lib/cluster.sh"
 . "$test_root/tests/lib/registry.sh"
 . "$test_root/tests/lib/page.sh"
@@ -93,7 +94,7 @@ run() {
 # Those with machines of their own come last.
 pages=("$@")
 [ $# != 0 ] || mapfile -t pages < <(echo README && cd "$test_root/deploy/manual" && grep -rl '^```console' . | sed 's,^\./,,; s/\.md$//' |
-    sort | grep -vx 'availability\|ci\|cluster\|microvms\|standby\|team\|tenants' && printf '%s\n' availability ci microvms standby team tenants cluster)
+    sort | grep -vx 'availability\|ci\|cluster\|microvms\|standby\|team\|tenants\|tutorial\|chores' && printf '%s\n' availability ci microvms standby team tenants cluster)
 for page in "${pages[@]}"; do
     echo "== $page"
     run "$page"
