@@ -5,6 +5,7 @@
 #include "cluster.h"
 #include "internal.h"
 #include "member_list.h"
+#include "members.h"
 #include "proto/base/mem.h"
 #include "proto/model/write_outcome.h"
 
@@ -92,6 +93,11 @@ void cluster_remove_scheduler(struct sched *s, struct bus_stream *stream,
     const struct member *old = state_member_on(&s->state, q->node);
     if (!old) {
         bus_fail(stream, -ENOENT, "%s is not a scheduler", q->node);
+        return;
+    }
+    struct err why = {0};
+    if (members_prepare_removal(s->cluster, old->id, &why) < 0) {
+        bus_fail(stream, why.code, "%s", why.text);
         return;
     }
     struct removal *r = mem_zalloc(sizeof *r);

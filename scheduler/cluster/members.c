@@ -108,6 +108,46 @@ void members_reconcile_raft_config(struct cluster *c) {
     if (step.what) start_raft_config_change(c, &step);
 }
 
+/* --- before a removal ------------------------------------------------------------------------ */
+
+struct other_members {
+    size_t voters, reachable_voters;
+    uint64_t reachable_learner; /* 0: none */
+};
+
+static struct other_members count_members_except(const struct store_view *v, uint64_t id) {
+    struct other_members n = {0};
+    for (const struct store_member *m = v->members; m < v->members + v->n; m++) {
+        if (m->id == id) continue;
+        n.voters += m->role == STORE_VOTER;
+        n.reachable_voters += m->role == STORE_VOTER && m->heard;
+        if (m->role == STORE_LEARNER && m->heard) n.reachable_learner = m->id;
+    }
+    return n;
+}
+
+/* The others disconnect from a removed scheduler at once, so one of two voters could not elect the other. With fewer
+ * than three voters, the leader therefore finds a successor first, and leaves its removal to that one. */
+int members_prepare_removal(struct cluster *c, uint64_t id, struct err *why) {
+    struct store_view v;
+    store_get_membership_status(c->sched->store, &v);
+    const struct store_member *m = find_raft_member(&v, id);
+    if (!m || m->role != STORE_VOTER || !m->heard || c->sched->state.n_members < 2) return 0;
+
+    const struct other_members others = count_members_except(&v, id);
+    const bool needs_learner = others.voters == 0;
+    if (needs_learner ? !others.reachable_learner : others.reachable_voters <= others.voters / 2)
+        return err_say(why, -EBUSY,
+                       "too few of the other schedulers are reachable, so the cluster would have "
+                       "no leader; start or demote those first");
+    if (id != v.self || others.voters > 1) return 0;
+
+    const struct step step = needs_learner ? (struct step){STORE_PROMOTE, others.reachable_learner}
+                                           : (struct step){STORE_REMOVE, id};
+    if (!v.changing) start_raft_config_change(c, &step);
+    return err_say(why, -EAGAIN, "another scheduler has yet to become the leader; try again");
+}
+
 /* --- hello ----------------------------------------------------------------------------------- */
 
 struct hello {

@@ -80,10 +80,9 @@ push_to_staging() {
     serves shop second
 }
 switch_off_m1() {
-    expect_code 0 on 2 orlop route set --node m2
     machine_kill 1
     server=2
-    eventually 'cluster.no_leader' on 2 orlop status
+    eventually '^m1 +down' on 2 orlop node ls
 }
 
 # run_page NAME: with the test's addresses, and with files for what the reader types at a prompt.
