@@ -30,11 +30,21 @@ static const struct usage usage = {
     .min = 2,
     .max = 2};
 
+static int prompt_for_token(struct arena *a, char **ret) {
+    char *typed = NULL;
+    const int r = prompt_line("Access token: ", true, "a file", &typed);
+    if (r) return r;
+    *ret = need(arena_strdup(a, typed));
+    prompt_free_secret(typed);
+    return **ret ? 0 : cli_fail(EXIT_USAGE, "the token is empty");
+}
+
 /* Such files are often pasted or saved on Windows. ssh needs a key with LF, and with one at its end. */
 static int read_credential(const char *path, bool one_line, struct arena *a, char **ret) {
     auto_free char *text = NULL;
     size_t n, len = 0;
     if (!path) return 0;
+    if (one_line && str_eq(path, "-") && isatty(STDIN_FILENO)) return prompt_for_token(a, ret);
     int r = fd_read_file(AT_FDCWD, str_eq(path, "-") ? "/dev/stdin" : path, SOURCE_CREDENTIAL_MAX,
                          &text, &n);
     if (r >= 0) r = text_to_utf8(&text, &n);

@@ -128,6 +128,9 @@ case_add_tells_everything_at_once() {
     echo "-- on a terminal"
     answer() { script -qec "'$ORLOP_BUILD/cli/orlop' source add needs $url --token '$test_dir/token' --replace --build" /dev/null <<<"$1"; }
     expect_output 3 "approve commit ${commit:0:7} now" answer n
+    type_token() { script -qec "'$ORLOP_BUILD/cli/orlop' source add needs $url --token - --replace --build" /dev/null <<<"$(cat "$test_dir/token")"$'\nn'; }
+    expect_output 3 "Access token: " type_token
+    expect_match "with the typed token" "approve commit ${commit:0:7} now" "$out"
     expect_output 0 "written as revision 1" answer y
 
     cp compose.yaml "$test_dir/needs.yaml" && compose 1 'volumes: ["~/data:/data"]' && push home
