@@ -110,9 +110,11 @@ case_certificates() {
     set_server
     write web 'echo waiting'
     state_is m1 'failing cannot verify.*mismatch'
-    server_start
+    # The server gets its right certificate only once the node no longer trusts it. Otherwise a retry could deliver that line.
     expect_code 0 orlop1 syslog disable
     expect_code 0 orlop1 syslog set "$server" --ca other-ca.pem --cert client.pem --key client.key
+    state_is m1 'failing cannot verify.*(issuer|self-signed)'
+    server_start
     write web 'echo held back'
     state_is m1 'failing cannot verify.*(issuer|self-signed)'
     expect_code 0 orlop1 syslog set "$server" --ca ca.pem --cert stranger.pem --key stranger.key
