@@ -88,7 +88,7 @@ static char *describe_acme_cert_problem(struct describe *d, const char *host, Or
 
 char *certificate_status(struct describe *d, const struct service *svc, Orlop__RouteInfo *m) {
     if (m->route->plain) return NULL;
-    return *m->route->certificate
-               ? describe_user_cert_problem(d, svc, m)
-               : describe_acme_cert_problem(d, ingress_certificate_host(svc, m->route), m);
+    if (*m->route->certificate) return describe_user_cert_problem(d, svc, m);
+    const char *host = svc ? ingress_certificate_host(svc, m->route) : m->route->host;
+    return describe_acme_cert_problem(d, host, m);
 }
