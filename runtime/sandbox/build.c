@@ -197,7 +197,7 @@ static int finish_disk(const struct job *j, struct err *err) {
     sync();
 
     if (statvfs("/", &disk) < 0) return err_set(err, -errno, "cannot inspect the disk");
-    const json_int_t left = (json_int_t) (disk.f_bavail * disk.f_frsize);
+    const json_int_t left = (json_int_t) disk.f_bavail * (json_int_t) disk.f_frsize;
     if (left >= wanted) return 0;
     return err_say(err, -ENOSPC,
                    "the steps leave %lld MiB of free disk space, and %lld are required", left >> 20,
