@@ -62,7 +62,7 @@ endfunction()
 orlop_fuzz_files(fuzz_credentials SOURCES agent/ingress/password_hash.c LIBS orlop_cli)
 orlop_fuzz_files(fuzz_http_body SOURCES cli/gateway/server/body_decoder.c LIBS orlop_base PkgConfig::zlib)
 orlop_fuzz_files(fuzz_journal SOURCES scheduler/core/events.c scheduler/problems/audit_log.c scheduler/problems/journal.c
-  scheduler/problems/table.c LIBS orlop_scheduler_core)
+  scheduler/problems/journal_records.c scheduler/problems/table.c LIBS orlop_scheduler_core)
 orlop_fuzz_files(fuzz_nbd SOURCES runtime/vm/nbd.c LIBS orlop_base -Wl,--wrap=fd_write_all)
 orlop_fuzz_files(fuzz_path_probes SOURCES runtime/net/ifname.c runtime/net/probe_socket.c LIBS orlop_agent_core -Wl,--wrap=recvfrom)
 orlop_fuzz_files(fuzz_restic_output SOURCES agent/backup/tags.c LIBS orlop_backup orlop_proto PkgConfig::jansson)
