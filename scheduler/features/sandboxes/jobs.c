@@ -128,7 +128,7 @@ static int begin_build(struct guest_job *j, const struct task *task,
 
 struct job_result jobs_result(struct sandbox_driver *d, const Orlop__Sandbox *m) {
     struct guest_job *j = m ? map_get(&d->jobs, m->app) : NULL;
-    if (!j) return (struct job_result){JOB_PENDING};
+    if (!j) return (struct job_result){.state = JOB_PENDING};
     j->wanted = true;
     return j->result;
 }
