@@ -38,7 +38,8 @@ add_test(NAME check/compose_schema COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/compose_s
 add_test(NAME check/compose_cli COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/compose_cli $<TARGET_FILE:orlop>
   ${PROJECT_SOURCE_DIR}/../shared/compose)
 add_test(NAME check/figures COMMAND ${PROJECT_SOURCE_DIR}/tests/bench/all --check)
-set_tests_properties(check/compose_schema check/compose_cli check/figures PROPERTIES LABELS check TIMEOUT 1200 SKIP_RETURN_CODE 77)
+add_test(NAME check/site COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/site WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+set_tests_properties(check/compose_schema check/compose_cli check/figures check/site PROPERTIES LABELS check TIMEOUT 1200 SKIP_RETURN_CODE 77)
 if(ORLOP_SANITIZE STREQUAL "" AND CMAKE_BUILD_TYPE STREQUAL "Release")
   orlop_check(tiers ${PROJECT_BINARY_DIR})
   orlop_check(licenses ${PROJECT_BINARY_DIR})
