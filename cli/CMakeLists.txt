@@ -23,12 +23,14 @@ if(ORLOP_CLIENT_ONLY)
   target_link_libraries(orlop PRIVATE orlop_cli_portable)
 else()
   # All commands, for `orlop`, the gateway and the unit tests.
-  file(GLOB sources CONFIGURE_DEPENDS build/*.c linux/*.c node/*.c node/*/*.c source/*.c)
+  file(GLOB sources CONFIGURE_DEPENDS node/*.c node/*/*.c)
+  list(FILTER sources EXCLUDE REGEX "/node/gateway/[^/]*$")
   add_library(orlop_cli STATIC ${sources})
   target_link_libraries(orlop_cli PUBLIC orlop_cli_portable PRIVATE orlop_confine_builder orlop_confine_devices orlop_confine_join)
   target_link_libraries(orlop PRIVATE orlop_cli)
 
-  add_subdirectory(gateway)
+  # Programs and tests look for the gateway in cli/gateway of a build tree, also in the trees of earlier releases.
+  add_subdirectory(node/gateway gateway)
   add_subdirectory(dashboard)
 
   add_executable(orlop-daemon libexec/daemon.c)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Takes the place of cli/node, cli/build and cli/source with ORLOP_CLIENT_ONLY: their commands are refused, and this host has no
+/* Takes the place of cli/node with ORLOP_CLIENT_ONLY: its commands are refused, and this host has no
  * migrations, build cache or test cluster. */
 #include "cli/core/args.h"
 #include "cli/core/local_node.h"

@@ -23,8 +23,8 @@
 #include "scheduler/plan/plan.h"
 #include "scheduler/problems/problems.h"
 #include "scheduler/session/agents.h"
-#include "scheduler/state/apply.h"
-#include "scheduler/state/state_codec.h"
+#include "scheduler/state/apply/apply.h"
+#include "scheduler/state/persist/state_codec.h"
 
 enum { PLAN_RETRY_MS = 1000, START_RETRY_MS = 1000, PLAN_LONG_US = 5000 };
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Runs builds for clients elsewhere. Each BUILD_RUN stream is a tunnel to a new builder process (cli/build/builder.h),
+/* Runs builds for clients elsewhere. Each BUILD_RUN stream is a tunnel to a new builder process (cli/node/build/builder.h),
  * which exits when the tunnel closes. Builders reach this node's image store through RUN/build.sock, which also works
  * on a worker node. Event loop only. */
 #ifndef ORLOP_AGENT_IMAGES_BUILDS_H

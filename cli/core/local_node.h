@@ -22,7 +22,7 @@ uint64_t local_node_build_cache_bytes(const struct paths *p);
 /* Returns 0, or an exit code after printing the error. */
 must_use int local_node_prune_builds(const struct paths *p, uint64_t *ret_freed);
 
-/* `orlop source --as-worker` (cli/source). Returns an exit code. */
+/* `orlop source --as-worker` (cli/node/source). Returns an exit code. */
 int local_node_run_source_job(void);
 
 #endif

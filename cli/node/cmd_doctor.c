@@ -9,9 +9,9 @@
 
 #include "cli/client/pools.h"
 #include "cli/core/args.h"
-#include "cli/linux/anchor.h"
 #include "cli/node/doctor/doctor.h"
 #include "cli/node/doctor/microvm.h"
+#include "cli/node/linux/anchor.h"
 #include "cli/output/render.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"

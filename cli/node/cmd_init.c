@@ -13,7 +13,7 @@
 #include "cli/client/pools.h"
 #include "cli/client/token_create.h"
 #include "cli/core/args.h"
-#include "cli/linux/agent_restart.h"
+#include "cli/node/linux/agent_restart.h"
 #include "proto/base/buf.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"

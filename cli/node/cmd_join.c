@@ -11,7 +11,7 @@
 #include "cli/client/join_check.h"
 #include "cli/client/pools.h"
 #include "cli/core/args.h"
-#include "cli/linux/anchor.h"
+#include "cli/node/linux/anchor.h"
 #include "cli/operations/up/data_loss.h"
 #include "cli/output/prompt.h"
 #include "cli/output/render.h"

@@ -97,7 +97,7 @@ static void on_worker_ended(void *ctx, int status) {
         resume_polling_for_clients(d);
 }
 
-/* See cli/gateway/main.c. */
+/* See cli/node/gateway/main.c. */
 static const char *mode_option(const struct http_worker *d) {
     static const char *const options[] = {[HTTP_WORKER_DOCKER] = "--for",
                                           [HTTP_WORKER_ORLOP] = "--api",

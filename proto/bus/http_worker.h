@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Socket-activated HTTP worker that serves the Docker API for one identity: a container or a cluster member.
- * The listener reads nothing. A client makes it start a worker (cli/gateway/main.c), which exits when idle. The worker
+ * The listener reads nothing. A client makes it start a worker (cli/node/gateway/main.c), which exits when idle. The worker
  * can reach only its own bus listener, so a compromised worker cannot impersonate another identity. Orlop's HTTP API
  * uses the same mechanism, but authenticates each request.
  * Runs on the event loop. Owns both sockets and the worker. */

@@ -15,7 +15,7 @@ must_use int build_cache_remove(const struct paths *p, uint64_t *ret_freed, stru
 /* Removes the disk of APP's builds without root. A running build keeps its open file. */
 must_use int build_cache_remove_app(const struct paths *p, const char *app, struct err *err);
 /* Removes the whole cache once it is BUILD_CACHE_DAYS old or has BUILD_CACHE_STEPS steps. That catches the steps of
- * images that are no longer built; builds remove their own (cli/build/step_history.h). Does nothing while a build is running. */
+ * images that are no longer built; builds remove their own (cli/node/build/step_history.h). Does nothing while a build is running. */
 enum { BUILD_CACHE_DAYS = 30, BUILD_CACHE_STEPS = 1000 };
 must_use int build_cache_expire(const struct paths *p, uint64_t *ret_freed, struct err *err);
 

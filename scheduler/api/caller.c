@@ -10,8 +10,8 @@
 #include "proto/model/state_version.h"
 #include "scheduler/core/group.h"
 #include "scheduler/core/roles.h"
-#include "scheduler/state/checkout.h"
-#include "scheduler/state/users.h"
+#include "scheduler/state/apps/checkout.h"
+#include "scheduler/state/identity/users.h"
 
 static int wrap_in_for_member_request(struct arena *a, Orlop__ForMember *m, struct scope *q) {
     m->method = q->method;

@@ -9,7 +9,7 @@
 #include "proto/base/buf.h"
 #include "proto/base/mem.h"
 #include "proto/model/tenant.h"
-#include "scheduler/state/names.h"
+#include "scheduler/state/apps/names.h"
 #include "scheduler/state/rules.h"
 
 /* Beyond LISTINGS_MAX concurrent listings, the response is not chunked. Nor is a tenant's, because

@@ -15,7 +15,7 @@
 #include "scheduler/fanout/fanout.h"
 #include "scheduler/plan/place.h"
 #include "scheduler/session/agents.h"
-#include "scheduler/state/names.h"
+#include "scheduler/state/apps/names.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/shares.h"

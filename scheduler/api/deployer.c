@@ -15,7 +15,7 @@
 #include "proto/model/built_image.h"
 #include "scheduler/core/feature.h"
 #include "scheduler/state/admission/app_access.h"
-#include "scheduler/state/names.h"
+#include "scheduler/state/apps/names.h"
 #include "scheduler/state/release/release.h"
 #include "socket.h"
 #include "traffic.pb-c.h"

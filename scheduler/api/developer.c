@@ -7,8 +7,8 @@
 #include "handlers.h"
 #include "proto/base/str.h"
 #include "proto/model/preview.h"
+#include "scheduler/state/identity/users.h"
 #include "scheduler/state/previews.h"
-#include "scheduler/state/users.h"
 
 /* --- the app of a request -------------------------------------------------------------------- */
 

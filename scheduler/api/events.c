@@ -9,7 +9,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/tenant.h"
-#include "scheduler/state/names.h"
+#include "scheduler/state/apps/names.h"
 #include "scope.h"
 
 enum { BATCH_MAX = 80 };

@@ -9,9 +9,9 @@
 #include "proto/model/tenant.h"
 #include "scheduler/core/task_report.h"
 #include "scheduler/fanout/fanout.h"
+#include "scheduler/state/apps/job_state.h"
+#include "scheduler/state/apps/names.h"
 #include "scheduler/state/data/data_inventory.h"
-#include "scheduler/state/job_state.h"
-#include "scheduler/state/names.h"
 #include "scheduler/state/rules.h"
 
 const struct task *api__find_container_task(const struct state *s, const char *app,

@@ -10,7 +10,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/logging.h"
-#include "scheduler/state/job_state.h"
+#include "scheduler/state/apps/job_state.h"
 #include "scheduler/state/rules.h"
 
 enum {

@@ -5,7 +5,7 @@
 
 #include "proto/validate/check.h"
 #include "scheduler/core/sched.h"
-#include "scheduler/state/names.h"
+#include "scheduler/state/apps/names.h"
 
 struct known { /* a task that is, or was, read */
     char name[STATE_NAME_MAX];

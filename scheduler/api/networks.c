@@ -10,9 +10,9 @@
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
 #include "proto/model/tenant.h"
-#include "scheduler/state/net_standalone.h"
 #include "scheduler/state/network/net.h"
 #include "scheduler/state/network/net_ipv6.h"
+#include "scheduler/state/network_admin/net_standalone.h"
 #include "write.h"
 
 void api__set_address_pools(struct sched *s, struct bus_stream *stream,

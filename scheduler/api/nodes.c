@@ -15,9 +15,9 @@
 #include "scheduler/state/admission/only_copy.h"
 #include "scheduler/state/data/data_inventory.h"
 #include "scheduler/state/network/net.h"
+#include "scheduler/state/persist/state_codec.h"
 #include "scheduler/state/place_policy.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/state_codec.h"
 #include "write.h"
 
 enum { STAYS_MAX = 32, ONLY_COPIES_MAX = 1000 };

@@ -15,7 +15,7 @@
 #include "scheduler/core/problem_privacy.h"
 #include "scheduler/core/task_report.h"
 #include "scheduler/problems/problems.h"
-#include "scheduler/state/leftovers.h"
+#include "scheduler/state/apps/leftovers.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/slots.h"
 #include "watch_limit.h"

@@ -11,7 +11,7 @@
 #include "proto/model/docker_socket.h"
 #include "proto/model/microvm.h"
 #include "scheduler/fanout/node_call.h"
-#include "scheduler/state/net_standalone.h"
+#include "scheduler/state/network_admin/net_standalone.h"
 
 enum { NODES_MAX = 64, TIMEOUT_MS = 20000, RESPONSE_BYTES = 1 << 20 };
 

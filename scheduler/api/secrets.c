@@ -8,7 +8,7 @@
 #include "proto/base/str.h"
 #include "proto/codec/list_limit.h"
 #include "proto/model/tenant.h"
-#include "scheduler/state/secret_store.h"
+#include "scheduler/state/apps/secret_store.h"
 #include "write.h"
 
 static bool has_label(const Orlop__StoredContent *m, const Orlop__KeyValue *label) {

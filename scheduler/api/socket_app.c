@@ -10,7 +10,7 @@
 #include "proto/model/docker_socket.h"
 #include "proto/model/shared_ns.h"
 #include "proto/validate/check_service.h"
-#include "scheduler/state/names.h"
+#include "scheduler/state/apps/names.h"
 #include "scheduler/state/rules.h"
 #include "socket.h"
 

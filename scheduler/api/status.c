@@ -16,7 +16,7 @@
 #include "scheduler/core/feature.h"
 #include "scheduler/plan/release.h"
 #include "scheduler/session/agents.h"
-#include "scheduler/state/leftovers.h"
+#include "scheduler/state/apps/leftovers.h"
 #include "scheduler/state/release/app_history.h"
 #include "scheduler/state/release/legacy.h"
 #include "scheduler/state/release/release.h"

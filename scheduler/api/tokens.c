@@ -5,8 +5,8 @@
 #include "handlers.h"
 #include "proto/base/str.h"
 #include "proto/identity/token.h"
-#include "scheduler/state/members.h"
-#include "scheduler/state/users.h"
+#include "scheduler/state/identity/members.h"
+#include "scheduler/state/identity/users.h"
 #include "write.h"
 
 void api__principal_remove(struct sched *s, struct bus_stream *stream,

@@ -11,7 +11,7 @@
 #include "proto/base/str.h"
 #include "redact.h"
 #include "scheduler/session/agents.h"
-#include "scheduler/state/names.h"
+#include "scheduler/state/apps/names.h"
 
 enum { ABSENT = 1 }; /* seen_mark for a container that does not exist */
 

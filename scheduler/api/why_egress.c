@@ -4,7 +4,7 @@
 
 #include "proto/base/mem.h"
 #include "scheduler/session/denials.h"
-#include "scheduler/state/names.h"
+#include "scheduler/state/apps/names.h"
 #include "scheduler/state/policy.h"
 #include "why.h"
 

@@ -11,7 +11,7 @@
 #include "scheduler/core/cpu_budget.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/raft/store.h"
-#include "scheduler/state/apply.h"
+#include "scheduler/state/apply/apply.h"
 #include "scheduler/state/policy.h"
 
 struct write_call {

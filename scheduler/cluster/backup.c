@@ -10,7 +10,7 @@
 #include "proto/identity/seal.h"
 #include "scheduler/raft/snapshot_frame.h"
 #include "scheduler/state/admission/only_copy.h"
-#include "scheduler/state/state_codec.h"
+#include "scheduler/state/persist/state_codec.h"
 
 enum { CHUNK = 256 << 10, BACKUP_MAX = 512 << 20 };
 

@@ -24,7 +24,7 @@
 #include "renew.h"
 #include "scheduler/core/roles.h"
 #include "scheduler/session/agents.h"
-#include "scheduler/state/users.h"
+#include "scheduler/state/identity/users.h"
 #include "sign.h"
 
 /* --- cluster information ---------------------------------------------------------------------- */

@@ -8,7 +8,7 @@
 #include "proto/identity/identity.h"
 #include "proto/identity/seal.h"
 #include "scheduler/core/sched.h"
-#include "scheduler/state/members.h"
+#include "scheduler/state/identity/members.h"
 
 enum {
     PEERS_BEAT_MS = 500,

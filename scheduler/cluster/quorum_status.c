@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "cluster.h"
-#include "scheduler/state/members.h"
+#include "scheduler/state/identity/members.h"
 
 static unsigned count_voters(const struct store_view *v, bool heard) {
     unsigned n = 0;

@@ -13,8 +13,8 @@
 #include "proto/model/tenant.h"
 #include "proto/platform/os_names.h"
 #include "scheduler/plan/gate.h"
-#include "scheduler/state/job_state.h"
-#include "scheduler/state/members.h"
+#include "scheduler/state/apps/job_state.h"
+#include "scheduler/state/identity/members.h"
 #include "scheduler/state/release/app_history.h"
 #include "scheduler/state/shares.h"
 

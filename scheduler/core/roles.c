@@ -10,7 +10,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/str.h"
 #include "sandbox.pb-c.h"
-#include "scheduler/state/members.h"
+#include "scheduler/state/identity/members.h"
 
 /* Root, the scheduler's user, or a member of the group orlop. The socket's mode enforces the same,
  * but an administrator could change it. */

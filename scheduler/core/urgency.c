@@ -2,7 +2,7 @@
 #include "urgency.h"
 
 #include "proto/model/tenant.h"
-#include "scheduler/state/apply.h"
+#include "scheduler/state/apply/apply.h"
 #include "scheduler/state/rules.h"
 
 static bool reports_ended_task(const Orlop__EntryTaskStatus *e) {

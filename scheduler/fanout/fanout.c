@@ -16,7 +16,7 @@
 #include "scheduler/core/method.h"
 #include "scheduler/core/task_report.h"
 #include "scheduler/session/agents.h"
-#include "scheduler/state/members.h"
+#include "scheduler/state/identity/members.h"
 
 enum {
     ANSWERS_BUDGET_BYTES = 128 << 20,

@@ -6,11 +6,11 @@
 #include <string.h>
 
 #include "proto/base/str.h"
-#include "scheduler/state/net_growth.h"
-#include "scheduler/state/net_standalone.h"
 #include "scheduler/state/network/blocks.h"
 #include "scheduler/state/network/net.h"
 #include "scheduler/state/network/net_ipv6.h"
+#include "scheduler/state/network_admin/net_growth.h"
+#include "scheduler/state/network_admin/net_standalone.h"
 
 /* A network's address blocks that are not full, bucketed by owner (node number & mask) and sorted
  * by owner and address. */

@@ -8,8 +8,8 @@
 #define ORLOP_SCHEDULER_PLAN_FIT_NODES_H
 
 #include "place_node.h"
+#include "scheduler/state/placement/rules_place.h"
 #include "scheduler/state/prefetch.h"
-#include "scheduler/state/rules_place.h"
 
 /* Key layout, lower is better: service affinity (5 bits), replicas on the node (15), place__rank, row. */
 enum {

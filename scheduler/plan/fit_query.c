@@ -8,7 +8,7 @@
 #include "proto/base/mem.h"
 #include "proto/model/microvm.h"
 #include "proto/model/userns_mode.h"
-#include "scheduler/state/node_support.h"
+#include "scheduler/state/nodes/node_support.h"
 #include "scheduler/state/reach.h"
 
 /* The length prefix keeps different lists from producing the same key. */

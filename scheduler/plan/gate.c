@@ -7,8 +7,8 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "scheduler/state/job_state.h"
-#include "scheduler/state/preemption.h"
+#include "scheduler/state/apps/job_state.h"
+#include "scheduler/state/placement/preemption.h"
 #include "scheduler/state/release/interim.h"
 #include "scheduler/state/release/release.h"
 #include "scheduler/state/release/replica_rules.h"

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "grow.h"
 
-#include "scheduler/state/net_growth.h"
 #include "scheduler/state/network/net.h"
+#include "scheduler/state/network_admin/net_growth.h"
 
 /* Sizes N for the tasks that A wants on it, or for all its current users if those are more. */
 static uint32_t next_prefix_len(const struct state *s, const struct app *a, const char *key,

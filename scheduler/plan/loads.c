@@ -5,9 +5,9 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/vec.h"
+#include "scheduler/state/placement/preemption.h"
+#include "scheduler/state/placement/rules_place.h"
 #include "scheduler/state/policy.h"
-#include "scheduler/state/preemption.h"
-#include "scheduler/state/rules_place.h"
 
 enum { MATES_ZERO = 1 << 20 }; /* bias for counts in an index, which can be negative */
 

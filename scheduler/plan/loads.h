@@ -4,7 +4,7 @@
 #ifndef ORLOP_SCHEDULER_PLAN_LOADS_H
 #define ORLOP_SCHEDULER_PLAN_LOADS_H
 
-#include "scheduler/state/devices.h"
+#include "scheduler/state/nodes/devices.h"
 #include "scheduler/state/quota_nodes.h"
 #include "scheduler/state/state.h"
 

@@ -8,8 +8,8 @@
 #include "place_why.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "scheduler/state/placement/rules_place.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/rules_place.h"
 
 /* --- score: lower is better ------------------------------------------------------------------ */
 

@@ -9,7 +9,7 @@
 #include "proto/model/microvm.h"
 #include "scheduler/state/data/locality.h"
 #include "scheduler/state/place_policy.h"
-#include "scheduler/state/preemption.h"
+#include "scheduler/state/placement/preemption.h"
 #include "scheduler/state/reach.h"
 
 /* --- utilization ------------------------------------------------------------------------------ */

@@ -7,10 +7,10 @@
 #include "proto/base/buf.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "scheduler/state/node_support.h"
+#include "scheduler/state/nodes/node_support.h"
 #include "scheduler/state/place_policy.h"
+#include "scheduler/state/placement/rules_place.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/rules_place.h"
 
 /* Returns a constraint that no node meets, or NULL. */
 static const char *unmet_constraint(const struct place *p, size_t *ret_nodes) {

@@ -6,12 +6,12 @@
 #include "plan.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "scheduler/state/apply.h"
+#include "scheduler/state/apply/apply.h"
+#include "scheduler/state/persist/state_codec.h"
 #include "scheduler/state/release/canary.h"
 #include "scheduler/state/release/trial.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/state_codec.h"
 
 enum { REPORTS_MAX = 1024 };
 

@@ -7,7 +7,7 @@
 
 #include "proto/base/mem.h"
 #include "scheduler/state/data/data_inventory.h"
-#include "scheduler/state/preemption.h"
+#include "scheduler/state/placement/preemption.h"
 
 enum { PRIORITY, LASTING, SERVING, VICTIMS, MISSES, MATES, SIZE, COSTS };
 

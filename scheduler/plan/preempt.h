@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Chooses the node and the victims when a task with a priority fits nowhere. Internal to the planner;
- * state/preemption.h defines which tasks are eligible.
+ * state/placement/preemption.h defines which tasks are eligible.
  * It minimizes, in order: the highest victim priority; victims that are sole replicas or pinned; serving victims;
  * all victims. Ties go to node affinity, replica spread, then smaller victims. No task is preempted needlessly, or
  * for anything but CPU and memory (not ports or `max_replicas_per_node`).

@@ -3,7 +3,7 @@
 
 #include <errno.h>
 
-#include "scheduler/state/preemption.h"
+#include "scheduler/state/placement/preemption.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/swap_locks.h"
 

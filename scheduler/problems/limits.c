@@ -5,8 +5,8 @@
 #include <stdio.h>
 
 #include "proto/model/node_path.h"
+#include "scheduler/state/apps/secret_store.h"
 #include "scheduler/state/network/net.h"
-#include "scheduler/state/secret_store.h"
 #include "scheduler/state/shares.h"
 
 /* NODE is NULL for the cluster. SUBJECT begins the message. */

@@ -6,7 +6,7 @@
 
 #include "proto/base/mem.h"
 #include "scheduler/session/agents.h"
-#include "scheduler/state/names.h"
+#include "scheduler/state/apps/names.h"
 #include "scheduler/state/network/net.h"
 #include "scheduler/state/rules.h"
 

@@ -5,7 +5,7 @@
 
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
-#include "scheduler/state/members.h"
+#include "scheduler/state/identity/members.h"
 
 struct agent *agents__find_or_create(struct agents *a, const char *node) {
     struct agent *g = map_get(&a->by_node, node);

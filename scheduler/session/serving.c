@@ -2,11 +2,11 @@
 #include "serving.h"
 
 #include "proto/model/microvm.h"
+#include "scheduler/state/placement/rules_place.h"
 #include "scheduler/state/reach.h"
 #include "scheduler/state/release/canary.h"
 #include "scheduler/state/release/replica_rules.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/rules_place.h"
 
 struct serving serving_summarize_service(const struct service *svc, const struct node *n) {
     struct serving v = {n, SIZE_MAX};

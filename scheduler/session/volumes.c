@@ -6,7 +6,7 @@
 #include "bus.pb-c.h"
 #include "proto/base/log.h"
 #include "proto/base/str.h"
-#include "scheduler/state/apply.h"
+#include "scheduler/state/apply/apply.h"
 #include "scheduler/state/data/locality.h"
 
 enum { VOLUMES_BUDGET_BYTES = 32 << 20 };

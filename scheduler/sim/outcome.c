@@ -3,10 +3,10 @@
 #include <errno.h>
 
 #include "scheduler/plan/plan.h"
+#include "scheduler/state/persist/state_codec.h"
+#include "scheduler/state/placement/rules_place.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_move.h"
-#include "scheduler/state/rules_place.h"
-#include "scheduler/state/state_codec.h"
 #include "simulation.h"
 
 /* --- troubles -------------------------------------------------------------------------------- */

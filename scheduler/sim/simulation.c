@@ -6,8 +6,8 @@
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
 #include "scheduler/plan/predict.h"
-#include "scheduler/state/apply.h"
-#include "scheduler/state/state_codec.h"
+#include "scheduler/state/apply/apply.h"
+#include "scheduler/state/persist/state_codec.h"
 
 enum {
     FIRST_PAUSE_MS = 1000,

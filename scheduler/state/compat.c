@@ -6,13 +6,13 @@
 #include "changes.h"
 #include "data/data_inventory.h"
 #include "network/net.h"
-#include "node_support.h"
 #include "place_policy.h"
 #include "policy.h"
 #include "proto/base/str.h"
 #include "proto/model/defaults.h"
 #include "proto/model/setting_versions.h"
 #include "release/legacy.h"
+#include "scheduler/state/nodes/node_support.h"
 
 /* Version 2 reads fields that older schedulers left out of their snapshots, so the entry sets them everywhere. */
 static void reset_status_fields_for_v2(struct state *s, const Orlop__EntryRules *e) {

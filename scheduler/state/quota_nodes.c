@@ -7,7 +7,7 @@
 #include "proto/model/check_bounds.h"
 #include "proto/model/state_version.h"
 #include "rules.h"
-#include "rules_place.h"
+#include "scheduler/state/placement/rules_place.h"
 
 enum {
     TASK_BYTES = 192, /* per task, excluding its definition: IDs, addresses, orders */

@@ -4,9 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "devices.h"
 #include "identities.h"
-#include "node_support.h"
 #include "proto/base/str.h"
 #include "proto/model/autoscale.h"
 #include "proto/model/constraint.h"
@@ -14,6 +12,8 @@
 #include "proto/model/shared_ns.h"
 #include "proto/model/state_version.h"
 #include "proto/model/userns_mode.h"
+#include "scheduler/state/nodes/devices.h"
+#include "scheduler/state/nodes/node_support.h"
 #include "slots.h"
 #include "swap_locks.h"
 

@@ -5,15 +5,15 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "devices.h"
 #include "network/net.h"
-#include "preemption.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "release/app_history.h"
 #include "release/update.h"
-#include "rules_place.h"
-#include "secret_store.h"
+#include "scheduler/state/apps/secret_store.h"
+#include "scheduler/state/nodes/devices.h"
+#include "scheduler/state/placement/preemption.h"
+#include "scheduler/state/placement/rules_place.h"
 #include "state_feature.h"
 
 static void free_task(struct task *t);

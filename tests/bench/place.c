@@ -23,9 +23,9 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "scheduler/plan/plan.h"
-#include "scheduler/state/apply.h"
+#include "scheduler/state/apply/apply.h"
+#include "scheduler/state/placement/rules_place.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/rules_place.h"
 #include "tests/lib/made.h"
 
 enum {

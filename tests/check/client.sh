@@ -15,14 +15,14 @@ for program; do
     ! grep -Ew 'agent_main|scheduler_main|scheduler_simulator' <<<"$symbols" || fail "$program contains a daemon's code"
 done
 
-mapfile -t portable < <(find cli proto -name '*.[ch]' | grep -vE '^(cli/(build|gateway|libexec|linux|node|source)|proto/platform)/')
+mapfile -t portable < <(find cli proto -name '*.[ch]' | grep -vE '^(cli/(libexec|node)|proto/platform)/')
 portable+=(runtime/fs/{pack,tar,unpack,walk}.c) # for `cp` and `watch`
 # forbid WHAT PATTERN: no portable source file matches the Perl-style PATTERN.
 forbid() {
     grep -nP "$2" "${portable[@]}"
     [ $? = 1 ] || fail "portable code uses $1"
 }
-forbid "node code" '^#include "(agent/|scheduler/|runtime/(?!fs/(tar|tree|walk)\.h)|cli/(build|gateway|linux|node|source)/)'
+forbid "node code" '^#include "(agent/|scheduler/|runtime/(?!fs/(tar|tree|walk)\.h)|cli/node/)'
 forbid "a Linux header" '^#include <(linux/|asm/|malloc|mntent|sched|sys/(?!(file|ioctl|mman|resource|select|socket|stat|statvfs|time|types|uio|un|utsname|wait)\.h))'
 forbid "a Linux function" '\b(close_range|copy_file_range|fallocate|gettid|memfd_create|renameat2|splice|statx|syncfs|syscall|\w+_np)\((?!2\))'
 forbid "a Linux constant or path" '\b(AT_EMPTY_PATH|CLOCK_BOOTTIME|O_PATH|O_TMPFILE|POLLRDHUP|SO_PEERCRED)\b|"[^"]*/proc/'

@@ -7,7 +7,7 @@ value() {
     local text
     text=$(sed -n "s/.*[ {]$1 = \([^,}]*\).*/\1/p" proto/model/{defaults,limits,check_bounds,node_path}.h scheduler/state/{state,slots,release/update}.h scheduler/cluster/backup.c \
         runtime/keeper/{keeper,anchor_int}.h cli/compose/cf.h proto/validate/route.h agent/metrics/metric_files.h cli/node/dev/machine.h \
-        proto/base/disk.h runtime/linux/build_cache.h cli/build/step_history.h scheduler/problems/audit_log.h scheduler/state/secret_store.h scheduler/features/{sources/state/sources,snapshots/state/snaps}.h)
+        proto/base/disk.h runtime/linux/build_cache.h cli/node/build/step_history.h scheduler/problems/audit_log.h scheduler/state/apps/secret_store.h scheduler/features/{sources/state/sources,snapshots/state/snaps}.h)
     [ -n "$text" ] || { echo "(there is no $1)"; return; }
     sed -E ':a; s/([0-9])([0-9]{3})(,|$)/\1,\2\3/; ta' <<<$(((text) / ${2:-1}))
 }

@@ -60,7 +60,7 @@ function(orlop_fuzz_files name)
   orlop_fuzz_target(${name} "${name}.c;${arg_SOURCES}" ${arg_LIBS})
 endfunction()
 orlop_fuzz_files(fuzz_credentials SOURCES agent/ingress/password_hash.c LIBS orlop_cli)
-orlop_fuzz_files(fuzz_http_body SOURCES cli/gateway/server/body_decoder.c LIBS orlop_base PkgConfig::zlib)
+orlop_fuzz_files(fuzz_http_body SOURCES cli/node/gateway/server/body_decoder.c LIBS orlop_base PkgConfig::zlib)
 orlop_fuzz_files(fuzz_journal SOURCES scheduler/core/events.c scheduler/problems/audit_log.c scheduler/problems/journal.c
   scheduler/problems/journal_records.c scheduler/problems/table.c LIBS orlop_scheduler_core)
 orlop_fuzz_files(fuzz_nbd SOURCES runtime/vm/nbd.c LIBS orlop_base -Wl,--wrap=fd_write_all)
@@ -69,7 +69,7 @@ orlop_fuzz_files(fuzz_restic_output SOURCES agent/backup/tags.c LIBS orlop_backu
 orlop_fuzz_files(fuzz_acme SOURCES runtime/fetch/acme.c runtime/fetch/acme_client.c
   LIBS orlop_identity PkgConfig::libcurl PkgConfig::jansson PkgConfig::libcrypto
   -Wl,--wrap=curl_easy_setopt,--wrap=curl_easy_perform,--wrap=curl_easy_getinfo,--wrap=curl_easy_header,--wrap=poll)
-orlop_fuzz_files(fuzz_sandbox_http SOURCES cli/gateway/api/e2b/stream_frames.c runtime/sandbox/download.c runtime/sandbox/multipart.c
+orlop_fuzz_files(fuzz_sandbox_http SOURCES cli/node/gateway/api/e2b/stream_frames.c runtime/sandbox/download.c runtime/sandbox/multipart.c
   LIBS orlop_http1)
 orlop_fuzz_files(fuzz_build_variables SOURCES runtime/sandbox/expand.c LIBS orlop_base)
 orlop_fuzz_files(fuzz_ram_stream SOURCES runtime/vm/ram_stream.c LIBS orlop_base)

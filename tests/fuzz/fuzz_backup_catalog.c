@@ -3,7 +3,7 @@
  * message, or gives a state that has only that node. */
 #include "proto/base/mem.h"
 #include "scheduler/features/backups/state/restore_plan.h"
-#include "scheduler/state/state_codec.h"
+#include "scheduler/state/persist/state_codec.h"
 #include "tests/lib/made.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

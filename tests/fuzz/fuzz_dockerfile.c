@@ -5,10 +5,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/build/dockerfile.h"
-#include "cli/build/progress.h"
 #include "cli/core/cli.h"
 #include "cli/images/ignore.h"
+#include "cli/node/build/dockerfile.h"
+#include "cli/node/build/progress.h"
 #include "proto/base/mem.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -8,11 +8,11 @@
 #include "cli/docker/build.h"
 #include "cli/docker/detach_keys.h"
 #include "cli/docker/ps.h"
-#include "cli/gateway/api/calls.h"
-#include "cli/gateway/api/http_auth.h"
-#include "cli/gateway/api/message.h"
-#include "cli/gateway/api/ws_frame.h"
-#include "cli/gateway/server/endpoint.h"
+#include "cli/node/gateway/api/calls.h"
+#include "cli/node/gateway/api/http_auth.h"
+#include "cli/node/gateway/api/message.h"
+#include "cli/node/gateway/api/ws_frame.h"
+#include "cli/node/gateway/server/endpoint.h"
 #include "proto/base/mem.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

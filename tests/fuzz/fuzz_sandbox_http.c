@@ -3,7 +3,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "cli/gateway/api/e2b/stream_frames.h"
+#include "cli/node/gateway/api/e2b/stream_frames.h"
 #include "proto/base/mem.h"
 #include "proto/http/http1.h"
 #include "runtime/sandbox/download.h"

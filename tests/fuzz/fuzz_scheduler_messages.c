@@ -9,7 +9,7 @@
 #include "api.pb-c.h"
 #include "proto/base/mem.h"
 #include "proto/validate/check.h"
-#include "scheduler/state/apply.h"
+#include "scheduler/state/apply/apply.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -5,7 +5,7 @@
 
 #include "proto/base/mem.h"
 #include "scheduler/plan/plan.h"
-#include "scheduler/state/state_codec.h"
+#include "scheduler/state/persist/state_codec.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -196,7 +196,7 @@ for target in '/containers/json?all=1' /networks /volumes /secrets /services /ta
     row "docker.sock: $target" "api/socket.c: as one of his tenant" 200 eval 'docker GET "$target" | grep -Eo "^[0-9]{3}$|canary|vault|jewel|alice"'
 done
 for name in vault-near-1 alice@vault-near-1 "$(alice ps -q near)"; do
-    row "docker.sock: container ${name:0:20}" "state/names.c" "404 404 404 404" \
+    row "docker.sock: container ${name:0:20}" "state/apps/names.c" "404 404 404 404" \
         eval '{ status GET /containers/$name/json; status GET /containers/$name/export; status POST /containers/$name/kill; status DELETE "/containers/$name?force=1"; } | xargs'
 done
 for wish in '"Privileged":true' '"Binds":["/:/host"]' '"Binds":["/var/run/docker.sock/..:/host"]' '"PidMode":"host"'; do

@@ -11,16 +11,16 @@
 #include "scheduler/state/admission/quota_bytes.h"
 #include "scheduler/state/network/blocks.h"
 #include "scheduler/state/network/net.h"
+#include "scheduler/state/persist/state_codec.h"
 #include "scheduler/state/place_policy.h"
+#include "scheduler/state/placement/rules_place.h"
 #include "scheduler/state/quota_nodes.h"
 #include "scheduler/state/release/release.h"
 #include "scheduler/state/release/rules_update.h"
 #include "scheduler/state/release/trial.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/rules_place.h"
 #include "scheduler/state/slots.h"
-#include "scheduler/state/state_codec.h"
 #include "scheduler/state/swap_locks.h"
 
 /* An address has one holder, and it is a task's of that network. */

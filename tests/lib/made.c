@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
-#include "scheduler/state/apply.h"
+#include "scheduler/state/apply/apply.h"
 #include "tests/lib/manifest_text.h"
 
 enum { WORDS_MAX = 32, LABELS_MAX = 8 };

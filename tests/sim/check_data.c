@@ -8,10 +8,10 @@
 #include "chaos.h"
 #include "check.h"
 #include "proto/base/mem.h"
-#include "scheduler/state/apply.h"
+#include "scheduler/state/apply/apply.h"
 #include "scheduler/state/data/locality.h"
+#include "scheduler/state/persist/state_codec.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/state_codec.h"
 
 enum { SECOND = 1000000, TIMEOUT_S = 300, REPLICAS_MAX = 2 * SIM_MACHINES };
 

@@ -6,7 +6,7 @@
 
 #include "check.h"
 #include "proto/base/clock.h"
-#include "scheduler/state/preemption.h"
+#include "scheduler/state/placement/preemption.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_move.h"
 

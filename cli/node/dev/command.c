@@ -6,8 +6,8 @@
 #include <stdio.h>
 
 #include "cli/client/dashboard.h"
-#include "cli/linux/anchor.h"
-#include "cli/linux/signals.h"
+#include "cli/node/linux/anchor.h"
+#include "cli/node/linux/signals.h"
 #include "cluster.h"
 #include "lan.h"
 #include "proto/base/fd.h"

@@ -9,7 +9,7 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "cli/linux/ip_batch.h"
+#include "cli/node/linux/ip_batch.h"
 #include "dev_daemon.h"
 #include "ports.h"
 #include "proto/base/fd.h"

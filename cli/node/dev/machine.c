@@ -17,8 +17,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cli/linux/anchor.h"
-#include "cli/linux/ip_batch.h"
+#include "cli/node/linux/anchor.h"
+#include "cli/node/linux/ip_batch.h"
 #include "dev_daemon.h"
 #include "lan.h"
 #include "proto/base/fd.h"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Builds images from Dockerfiles with Buildah and imports them into this node's store. STATE/build holds Buildah's
  * cache and a directory per running build. Buildah neither pulls nor copies base images, and exports only new
- * layers. Implemented by cli/build/build.c, or by cli/client_only.c. Single-threaded. */
+ * layers. Implemented by cli/node/build/build.c, or by cli/client_only.c. Single-threaded. */
 #ifndef ORLOP_CLI_OPERATIONS_BUILD_LOCAL_H
 #define ORLOP_CLI_OPERATIONS_BUILD_LOCAL_H
 

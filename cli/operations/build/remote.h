@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Builds an image on a node of the cluster. The client needs no privileges: it serves the builder's requests for files
- * and base images, and prints its output (cli/build/README.md). */
+ * and base images, and prints its output (cli/node/build/README.md). */
 #ifndef ORLOP_CLI_OPERATIONS_BUILD_REMOTE_H
 #define ORLOP_CLI_OPERATIONS_BUILD_REMOTE_H
 

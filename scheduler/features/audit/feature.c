@@ -19,7 +19,7 @@
 #include "scheduler/problems/limits.h"
 #include "scheduler/problems/problems.h"
 #include "scheduler/raft/store.h"
-#include "scheduler/state/members.h"
+#include "scheduler/state/identity/members.h"
 
 enum { LIST_RECORDS_MAX = 10000, USER_MAX = 160 };
 

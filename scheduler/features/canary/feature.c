@@ -7,7 +7,7 @@
 #include "scheduler/features/ingress/route_status.h"
 #include "scheduler/features/ingress/state/ingress_config.h"
 #include "scheduler/session/serving.h"
-#include "scheduler/state/names.h"
+#include "scheduler/state/apps/names.h"
 #include "scheduler/state/reach.h"
 #include "scheduler/state/release/canary.h"
 #include "scheduler/state/release/update.h"

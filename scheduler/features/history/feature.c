@@ -11,7 +11,7 @@
 #include "scheduler/api/handlers.h"
 #include "scheduler/fanout/fanout.h"
 #include "scheduler/features/descriptors.h"
-#include "scheduler/state/checkout.h"
+#include "scheduler/state/apps/checkout.h"
 #include "scheduler/state/release/app_history.h"
 #include "scheduler/state/release/draft.h"
 #include "scheduler/state/rollback/rollback.h"

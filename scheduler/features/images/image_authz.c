@@ -4,7 +4,7 @@
 #include "image_prefetch.h"
 #include "leader.h"
 #include "proto/base/str.h"
-#include "scheduler/state/members.h"
+#include "scheduler/state/identity/members.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/spec.h"
 #include "scheduler/state/swap_locks.h"

@@ -9,7 +9,7 @@
 #include "proto/base/str.h"
 #include "scheduler/api/api.h"
 #include "scheduler/features/images/state/image_holders.h"
-#include "scheduler/state/node_support.h"
+#include "scheduler/state/nodes/node_support.h"
 
 struct removal {
     struct sched *sched;

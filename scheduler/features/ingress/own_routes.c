@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "scheduler/raft/store.h"
-#include "scheduler/state/members.h"
+#include "scheduler/state/identity/members.h"
 #include "state/ingress_config.h"
 
 /* For each client address, which only the proxy knows. The limits keep one client without a token from taking the

@@ -19,7 +19,7 @@
 #include "scheduler/features/ingress/state/routes.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/session/serving.h"
-#include "scheduler/state/names.h"
+#include "scheduler/state/apps/names.h"
 #include "scheduler/state/reach.h"
 #include "scheduler/state/rules.h"
 

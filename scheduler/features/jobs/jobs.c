@@ -6,7 +6,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "scheduler/core/task_report.h"
-#include "scheduler/state/names.h"
+#include "scheduler/state/apps/names.h"
 #include "scheduler/state/rules.h"
 #include "state/jobs.h"
 

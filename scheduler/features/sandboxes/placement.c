@@ -6,7 +6,7 @@
 #include <sys/param.h>
 
 #include "proto/base/str.h"
-#include "scheduler/state/rules_place.h"
+#include "scheduler/state/placement/rules_place.h"
 #include "warm_choice.h"
 
 struct rank { /* lower is better, in this order */

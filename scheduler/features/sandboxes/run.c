@@ -12,8 +12,8 @@
 #include "scheduler/features/snapshots/state/apply_snap.h"
 #include "scheduler/features/snapshots/state/info.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
-#include "scheduler/state/apply.h"
-#include "scheduler/state/net_standalone.h"
+#include "scheduler/state/apply/apply.h"
+#include "scheduler/state/network_admin/net_standalone.h"
 #include "warm.h"
 
 void plan_init_sandbox(struct sandbox_plan *p, const struct state *s, struct arena *a,

@@ -21,7 +21,7 @@
 #include "scheduler/features/snapshots/state/rollback.h"
 #include "scheduler/features/snapshots/state/selection.h"
 #include "scheduler/features/snapshots/swapper.h"
-#include "scheduler/state/names.h"
+#include "scheduler/state/apps/names.h"
 #include "temporary.h"
 
 /* Stable across retries of a request. Returns 0 only if the request has no ID. */

@@ -16,7 +16,7 @@
 #include "scheduler/fanout/operation.h"
 #include "scheduler/features/snapshots/state/info.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
-#include "scheduler/state/secret_store.h"
+#include "scheduler/state/apps/secret_store.h"
 #include "snap_gc.h"
 #include "tree_transfer.h"
 

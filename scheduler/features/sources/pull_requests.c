@@ -17,7 +17,7 @@
 #include "pull_request_plan.h"
 #include "retry_policy.h"
 #include "scheduler/core/fetch_job.h"
-#include "scheduler/state/apply.h"
+#include "scheduler/state/apply/apply.h"
 #include "scheduler/state/previews.h"
 #include "scheduler/state/rows.h"
 #include "sources_data.h"

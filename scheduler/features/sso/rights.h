@@ -3,7 +3,7 @@
 #ifndef ORLOP_SCHEDULER_FEATURES_SSO_RIGHTS_H
 #define ORLOP_SCHEDULER_FEATURES_SSO_RIGHTS_H
 
-#include "scheduler/state/users.h"
+#include "scheduler/state/identity/users.h"
 
 struct sso_rights {
     char user[CERT_NAME_MAX + 1];

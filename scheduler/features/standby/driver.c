@@ -14,7 +14,7 @@
 #include "scheduler/features/snapshots/snap_gc.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/session/agents.h"
-#include "scheduler/state/leftovers.h"
+#include "scheduler/state/apps/leftovers.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/shares.h"
 #include "verify.h"

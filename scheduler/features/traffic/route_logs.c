@@ -6,7 +6,7 @@
 #include "proto/model/check_bounds.h"
 #include "proto/model/request_counts.h"
 #include "scheduler/api/scope.h"
-#include "scheduler/state/names.h"
+#include "scheduler/state/apps/names.h"
 
 struct logs_call {
     Orlop__RouteLogsRequest request;

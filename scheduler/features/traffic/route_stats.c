@@ -8,7 +8,7 @@
 #include "proto/model/request_counts.h"
 #include "proto/model/series.h"
 #include "scheduler/api/scope.h"
-#include "scheduler/state/names.h"
+#include "scheduler/state/apps/names.h"
 
 _Static_assert((int) SERIES_LONG_POINTS <= (int) REQUEST_STEPS,
                "both histories use the same lists");

@@ -14,7 +14,7 @@
 #include "scheduler/features/webhooks/state/webhooks.h"
 #include "scheduler/problems/causes.h"
 #include "scheduler/problems/kinds.h"
-#include "scheduler/state/names.h"
+#include "scheduler/state/apps/names.h"
 
 enum {
     RECORD_BUDGET = 1 << 16,

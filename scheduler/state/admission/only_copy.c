@@ -6,8 +6,8 @@
 
 #include "scheduler/state/data/data_list.h"
 #include "scheduler/state/data/volname.h"
+#include "scheduler/state/placement/rules_place.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/rules_place.h"
 #include "scheduler/state/state_feature.h"
 
 enum { SUMMARY_MAX = 120 };

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "scheduler/state/apply.h"
+#include "apply.h"
 #include "scheduler/state/data/data_apps.h"
 #include "scheduler/state/data/data_records.h"
 #include "scheduler/state/data/removed_clones.h"
@@ -9,25 +9,25 @@
 
 #include "apply_internal.h"
 #include "apply_release.h"
+#include "clock_set.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
 #include "scheduler/state/admission/volume_format.h"
-#include "scheduler/state/clock_set.h"
-#include "scheduler/state/members.h"
-#include "scheduler/state/net_growth.h"
-#include "scheduler/state/net_standalone.h"
+#include "scheduler/state/apps/secret_store.h"
+#include "scheduler/state/identity/members.h"
+#include "scheduler/state/identity/users.h"
 #include "scheduler/state/network/net.h"
 #include "scheduler/state/network/pool_change.h"
+#include "scheduler/state/network_admin/net_growth.h"
+#include "scheduler/state/network_admin/net_standalone.h"
 #include "scheduler/state/place_policy.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/quota_nodes.h"
 #include "scheduler/state/release/release.h"
 #include "scheduler/state/release/rules_update.h"
-#include "scheduler/state/secret_store.h"
 #include "scheduler/state/shares.h"
 #include "scheduler/state/state_feature.h"
-#include "scheduler/state/users.h"
 
 enum {
     ANSWER_MAX = 64 << 10,

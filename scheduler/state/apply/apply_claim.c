@@ -6,7 +6,7 @@
 
 #include "apply_internal.h"
 #include "scheduler/state/place_policy.h"
-#include "scheduler/state/preemption.h"
+#include "scheduler/state/placement/preemption.h"
 #include "scheduler/state/release/canary.h"
 #include "scheduler/state/release/replica_rules.h"
 

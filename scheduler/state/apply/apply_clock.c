@@ -2,8 +2,8 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "clock_set.h"
 #include "proto/model/state_version.h"
-#include "scheduler/state/clock_set.h"
 #include "scheduler/state/state_feature.h"
 #include "scheduler/state/tables.h"
 

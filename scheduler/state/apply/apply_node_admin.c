@@ -11,7 +11,7 @@
 #include "scheduler/state/data/data_inventory.h"
 #include "scheduler/state/data/locality.h"
 #include "scheduler/state/identities.h"
-#include "scheduler/state/members.h"
+#include "scheduler/state/identity/members.h"
 #include "scheduler/state/release/app_history.h"
 #include "scheduler/state/state_feature.h"
 

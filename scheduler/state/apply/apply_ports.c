@@ -11,9 +11,9 @@
 #include "proto/model/defaults.h"
 #include "proto/model/state_version.h"
 #include "scheduler/state/index.h"
+#include "scheduler/state/placement/rules_place.h"
 #include "scheduler/state/release/release.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/rules_place.h"
 #include "scheduler/state/state_feature.h"
 
 enum { PORT_FIRST = 32768, PORT_LAST = 60999 };

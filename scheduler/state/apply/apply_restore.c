@@ -11,9 +11,9 @@
 #include "proto/base/mem.h"
 #include "proto/model/state_version.h"
 #include "scheduler/state/identities.h"
-#include "scheduler/state/members.h"
+#include "scheduler/state/identity/members.h"
 #include "scheduler/state/persist/restore_running.h"
-#include "scheduler/state/state_codec.h"
+#include "scheduler/state/persist/state_codec.h"
 #include "scheduler/state/state_feature.h"
 
 /* Decodes into a scratch state first, so that a damaged backup cannot destroy the current one. */

@@ -4,6 +4,7 @@
  * rejected or loses its node, and a node drain waits for it. */
 #include <errno.h>
 
+#include "apply.h"
 #include "apply_internal.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
@@ -11,12 +12,11 @@
 #include "proto/model/value.h"
 #include "proto/validate/check.h"
 #include "scheduler/state/admission/quota_bytes.h"
-#include "scheduler/state/apply.h"
+#include "scheduler/state/apps/secret_store.h"
 #include "scheduler/state/network/net.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/quota_nodes.h"
 #include "scheduler/state/release/standby_owner.h"
-#include "scheduler/state/secret_store.h"
 
 static Orlop__Service *oneoff_of(const Orlop__AppRunRequest *r) {
     char full[TENANT_FULL_MAX];

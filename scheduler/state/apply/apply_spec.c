@@ -7,10 +7,10 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
-#include "scheduler/state/net_standalone.h"
 #include "scheduler/state/network/net.h"
 #include "scheduler/state/network/net_ipv6.h"
 #include "scheduler/state/network/net_ipv6_check.h"
+#include "scheduler/state/network_admin/net_standalone.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/rules.h"
 

@@ -6,8 +6,8 @@
 #include <stdio.h>
 
 #include "apply_internal.h"
+#include "scheduler/state/apps/leftovers.h"
 #include "scheduler/state/data/data_unsaved.h"
-#include "scheduler/state/leftovers.h"
 #include "scheduler/state/rules_move.h"
 
 static struct task *oldest_task(const struct service *svc, uint32_t slot) {

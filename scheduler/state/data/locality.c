@@ -10,7 +10,7 @@
 #include "proto/model/state_version.h"
 #include "proto/model/tenant.h"
 #include "scheduler/state/changes.h"
-#include "scheduler/state/devices.h"
+#include "scheduler/state/nodes/devices.h"
 #include "scheduler/state/state_feature.h"
 #include "scheduler/state/swap_locks.h"
 #include "volname.h"

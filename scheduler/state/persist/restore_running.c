@@ -15,8 +15,8 @@
 #include "scheduler/state/release/app_history.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/state_codec.h"
 #include "scheduler/state/tables.h"
+#include "state_codec.h"
 
 /* The spec of a running task. spec->revision is 0 until it is added to the restored app's
  * history. */

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Encodes a Raft snapshot. The message borrows from the state until it is packed; the rest is built in an arena. */
-#include "scheduler/state/state_codec.h"
+#include "state_codec.h"
 #include "scheduler/state/data/locality.h"
 
 #include <errno.h>
@@ -9,17 +9,17 @@
 #include "proto/base/str.h"
 #include "proto/codec/sanitize.h"
 #include "proto/model/state_version.h"
-#include "scheduler/state/devices.h"
-#include "scheduler/state/job_state.h"
-#include "scheduler/state/members.h"
+#include "scheduler/state/apps/job_state.h"
+#include "scheduler/state/apps/secret_store.h"
+#include "scheduler/state/identity/members.h"
 #include "scheduler/state/network/net.h"
 #include "scheduler/state/network/net_ipv6.h"
+#include "scheduler/state/nodes/devices.h"
 #include "scheduler/state/place_policy.h"
-#include "scheduler/state/preemption.h"
+#include "scheduler/state/placement/preemption.h"
 #include "scheduler/state/release/app_history.h"
 #include "scheduler/state/release/release_codec.h"
 #include "scheduler/state/release/scale.h"
-#include "scheduler/state/secret_store.h"
 #include "scheduler/state/state_feature.h"
 
 /* A list of N new messages of TYPE in OUT->FIELD. */

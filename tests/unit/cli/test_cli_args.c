@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "cli/core/args.h"
-#include "cli/linux/anchor.h"
+#include "cli/node/linux/anchor.h"
 #include "proto/base/mem.h"
 
 struct got {

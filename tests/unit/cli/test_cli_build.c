@@ -15,13 +15,13 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
-#include "cli/build/build_net.h"
-#include "cli/build/buildah.h"
-#include "cli/build/mount_source.h"
-#include "cli/build/result.h"
-#include "cli/build/step_seccomp.h"
-#include "cli/build/view.h"
 #include "cli/images/files.h"
+#include "cli/node/build/build_net.h"
+#include "cli/node/build/buildah.h"
+#include "cli/node/build/mount_source.h"
+#include "cli/node/build/result.h"
+#include "cli/node/build/step_seccomp.h"
+#include "cli/node/build/view.h"
 #include "cli/operations/build/build_dir.h"
 #include "proto/base/fd.h"
 #include "proto/base/image_name.h"

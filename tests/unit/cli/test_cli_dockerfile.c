@@ -13,11 +13,11 @@
 #include <sys/mman.h>
 #include <sys/xattr.h>
 
-#include "cli/build/dockerfile.h"
-#include "cli/build/progress.h"
-#include "cli/build/staged_files.h"
 #include "cli/images/files.h"
 #include "cli/images/ignore.h"
+#include "cli/node/build/dockerfile.h"
+#include "cli/node/build/progress.h"
+#include "cli/node/build/staged_files.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 

@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/source/redact.h"
+#include "cli/node/source/redact.h"
 
 static const char *redacted(const char *text, char *value, bool is_file) {
     static char copy[200];

@@ -14,10 +14,10 @@
 #include <unistd.h>
 
 #include "build.pb-c.h"
-#include "cli/build/mirror.h"
 #include "cli/client/deploy_token.h"
 #include "cli/client/ssh.h"
 #include "cli/images/ignore.h"
+#include "cli/node/build/mirror.h"
 #include "cli/operations/hosts/release_files.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"

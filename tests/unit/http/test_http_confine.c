@@ -18,7 +18,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cli/gateway/server/worker.h"
+#include "cli/node/gateway/server/worker.h"
 #include "proto/base/mem.h"
 #include "runtime/confine/confine.h"
 

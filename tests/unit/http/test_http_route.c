@@ -8,7 +8,7 @@
 #include <errno.h>
 
 #include "cli/docker/dump.h"
-#include "cli/gateway/server/endpoint.h"
+#include "cli/node/gateway/server/endpoint.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 

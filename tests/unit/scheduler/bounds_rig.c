@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "proto/model/check_bounds.h"
-#include "scheduler/state/apply.h"
+#include "scheduler/state/apply/apply.h"
 
 static uint8_t client[16] = {1};
 struct state state;

@@ -2,7 +2,7 @@
 #include "crafted_rig.h"
 
 #include "proto/model/state_version.h"
-#include "scheduler/state/apply.h"
+#include "scheduler/state/apply/apply.h"
 
 int setup(void **state) {
     tenancy_setup(state);

@@ -7,9 +7,9 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "scheduler/state/persist/state_codec.h"
 #include "scheduler/state/release/release.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/state_codec.h"
 #include "tests/lib/invariants.h"
 
 enum { SCRIPT_MAX = 4 << 20, ROUNDS_MAX = 300, LONGEST_MONITOR_MS = 10000 };

@@ -14,10 +14,10 @@
 #include "scheduler/plan/gate.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/plan/predict.h"
-#include "scheduler/state/apply.h"
-#include "scheduler/state/names.h"
+#include "scheduler/state/apply/apply.h"
+#include "scheduler/state/apps/names.h"
+#include "scheduler/state/persist/state_codec.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/state_codec.h"
 #include "tests/lib/invariants.h"
 
 static const char *kind_name(enum change_kind k) {

@@ -8,9 +8,9 @@
 #include "proto/base/str.h"
 #include "scenario_int.h"
 #include "scheduler/features/tenants/state/tenants.h"
-#include "scheduler/state/apply.h"
+#include "scheduler/state/apply/apply.h"
+#include "scheduler/state/persist/state_codec.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/state_codec.h"
 #include "tests/lib/invariants.h"
 
 static void expect_same(const struct state *a, const struct state *b) {

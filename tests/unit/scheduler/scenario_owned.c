@@ -7,7 +7,7 @@
 #include "proto/base/str.h"
 #include "scenario_int.h"
 #include "scheduler/features/snapshots/state/snaps.h"
-#include "scheduler/state/secret_store.h"
+#include "scheduler/state/apps/secret_store.h"
 
 enum { ROUNDS_MAX = 30, SCRIPT_MAX = 1 << 16 };
 

@@ -6,8 +6,8 @@
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/features/standby/state/failover.h"
 #include "scheduler/state/admission/only_copy.h"
+#include "scheduler/state/persist/state_codec.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/state_codec.h"
 
 static char tree[] = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
 

@@ -10,7 +10,7 @@
 #include "scheduler/session/agents.h"
 #include "scheduler/session/dispatch.h"
 #include "scheduler/session/session.h"
-#include "scheduler/state/apply.h"
+#include "scheduler/state/apply/apply.h"
 
 struct session_rig f;
 

@@ -12,8 +12,8 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
-#include "scheduler/state/apply.h"
-#include "scheduler/state/state_codec.h"
+#include "scheduler/state/apply/apply.h"
+#include "scheduler/state/persist/state_codec.h"
 #include "scheduler/state/tables.h"
 
 int tenancy_setup(void **state) {

@@ -10,12 +10,12 @@
 #include "proto/model/state_version.h"
 #include "scheduler/features/images/state/images.h"
 #include "scheduler/state/admission/credentials_extract.h"
-#include "scheduler/state/apply.h"
+#include "scheduler/state/apply/apply.h"
+#include "scheduler/state/apps/secret_store.h"
 #include "scheduler/state/data/locality.h"
-#include "scheduler/state/net_standalone.h"
 #include "scheduler/state/network/net.h"
-#include "scheduler/state/secret_store.h"
-#include "scheduler/state/state_codec.h"
+#include "scheduler/state/network_admin/net_standalone.h"
+#include "scheduler/state/persist/state_codec.h"
 
 enum { MANY = 200000 };
 

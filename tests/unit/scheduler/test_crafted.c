@@ -13,8 +13,8 @@
 #include "scheduler/plan/predict.h"
 #include "scheduler/session/view.h"
 #include "scheduler/state/network/net.h"
+#include "scheduler/state/persist/state_codec.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/state_codec.h"
 #include "scheduler/state/tables.h"
 #include "tests/lib/made.h"
 

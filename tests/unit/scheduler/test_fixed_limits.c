@@ -18,10 +18,10 @@
 #include "scheduler/features/sources/state/sources.h"
 #include "scheduler/problems/limits.h"
 #include "scheduler/problems/table.h"
+#include "scheduler/state/apps/secret_store.h"
 #include "scheduler/state/data/data_list.h"
 #include "scheduler/state/data/locality.h"
 #include "scheduler/state/data/volname.h"
-#include "scheduler/state/secret_store.h"
 #include "scheduler/state/tables.h"
 #include "tenancy.h"
 

@@ -17,10 +17,10 @@
 #include "scheduler/cluster/ca.h"
 #include "scheduler/cluster/sign.h"
 #include "scheduler/features/tenants/state/tenants.h"
-#include "scheduler/state/apply.h"
+#include "scheduler/state/apply/apply.h"
 #include "scheduler/state/identities.h"
+#include "scheduler/state/persist/state_codec.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/state_codec.h"
 #include "scheduler/state/tables.h"
 
 enum { HOUR_MS = 3600 * 1000 };

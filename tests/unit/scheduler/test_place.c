@@ -19,7 +19,7 @@
 #include "scheduler/plan/fit.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/state/place_policy.h"
-#include "scheduler/state/preemption.h"
+#include "scheduler/state/placement/preemption.h"
 #include "scheduler/state/rules_move.h"
 #include "tests/lib/made.h"
 

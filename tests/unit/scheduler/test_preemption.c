@@ -11,7 +11,7 @@
 #include "proto/base/mem.h"
 #include "scheduler/plan/fit.h"
 #include "scheduler/plan/plan.h"
-#include "scheduler/state/preemption.h"
+#include "scheduler/state/placement/preemption.h"
 #include "tenancy.h"
 #include "tests/lib/made.h"
 

@@ -13,8 +13,8 @@
 #include "proto/validate/check.h"
 #include "scheduler/features/tenants/state/quota.h"
 #include "scheduler/plan/plan.h"
+#include "scheduler/state/placement/rules_place.h"
 #include "scheduler/state/release/rules_update.h"
-#include "scheduler/state/rules_place.h"
 #include "scheduler/state/tables.h"
 #include "tenancy.h"
 

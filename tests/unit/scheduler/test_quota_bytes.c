@@ -13,7 +13,7 @@
 #include "proto/base/mem.h"
 #include "proto/validate/check.h"
 #include "scheduler/state/admission/quota_bytes.h"
-#include "scheduler/state/apply.h"
+#include "scheduler/state/apply/apply.h"
 #include "tenancy.h"
 
 static void say_size(struct fixture *f, const char *app, size_t bytes) {

@@ -14,8 +14,8 @@
 #include "scheduler/plan/plan.h"
 #include "scheduler/state/apply/apply_internal.h"
 #include "scheduler/state/data/locality.h"
-#include "scheduler/state/rules_place.h"
-#include "scheduler/state/state_codec.h"
+#include "scheduler/state/persist/state_codec.h"
+#include "scheduler/state/placement/rules_place.h"
 #include "scheduler/state/tables.h"
 #include "tenancy.h"
 

@@ -13,10 +13,10 @@
 #include "scheduler/api/problem_list.h"
 #include "scheduler/features/links/isolation.h"
 #include "scheduler/session/serving.h"
+#include "scheduler/state/persist/state_codec.h"
 #include "scheduler/state/reach.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/state_codec.h"
 
 static struct scenario sc;
 static struct buf trace, text;

@@ -14,9 +14,9 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "replay/record.h"
-#include "scheduler/state/apply.h"
+#include "scheduler/state/apply/apply.h"
+#include "scheduler/state/persist/state_codec.h"
 #include "scheduler/state/release/canary.h"
-#include "scheduler/state/state_codec.h"
 
 struct release {
     const char *version;

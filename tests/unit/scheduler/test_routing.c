@@ -11,7 +11,7 @@
 #include "proto/base/mem.h"
 #include "scheduler/features/ingress/state/ingress_config.h"
 #include "scheduler/features/ingress/state/routes.h"
-#include "scheduler/state/state_codec.h"
+#include "scheduler/state/persist/state_codec.h"
 #include "tenancy.h"
 
 #define NOW_MS INT64_C(1700000000000) /* of each entry */

@@ -16,11 +16,11 @@
 #include "scheduler/features/images/state/images.h"
 #include "scheduler/features/images/state/tenant_tags.h"
 #include "scheduler/state/admission/credentials_extract.h"
-#include "scheduler/state/apply.h"
+#include "scheduler/state/apply/apply.h"
+#include "scheduler/state/apps/secret_store.h"
 #include "scheduler/state/index.h"
+#include "scheduler/state/persist/state_codec.h"
 #include "scheduler/state/release/order.h"
-#include "scheduler/state/secret_store.h"
-#include "scheduler/state/state_codec.h"
 
 static void test_index_set_and_delete_agree_with_a_plain_array(void **state) {
     (void) state;

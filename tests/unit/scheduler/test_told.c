@@ -12,9 +12,9 @@
 #include "scheduler/plan/plan.h"
 #include "scheduler/plan/predict.h"
 #include "scheduler/session/view.h"
-#include "scheduler/state/apply.h"
+#include "scheduler/state/apply/apply.h"
+#include "scheduler/state/placement/rules_place.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/rules_place.h"
 #include "scheduler/state/tables.h"
 
 /* --- what nodes are told --------------------------------------------------------------------- */

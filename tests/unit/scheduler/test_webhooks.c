@@ -12,7 +12,7 @@
 #include "proto/model/state_version.h"
 #include "scheduler/features/webhooks/delivery.h"
 #include "scheduler/features/webhooks/state/webhooks.h"
-#include "scheduler/state/state_codec.h"
+#include "scheduler/state/persist/state_codec.h"
 
 static Orlop__StoredWebhook webhook(char *name) {
     Orlop__StoredWebhook m = ORLOP__STORED_WEBHOOK__INIT;

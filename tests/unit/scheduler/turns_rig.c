@@ -10,7 +10,7 @@
 #include "scheduler/loop.h"
 #include "scheduler/raft/store.h"
 #include "scheduler/session/agents.h"
-#include "scheduler/state/state_codec.h"
+#include "scheduler/state/persist/state_codec.h"
 
 uv_loop_t loop;
 struct sched sched;

@@ -16,10 +16,10 @@
 #include "scheduler/state/admission/only_copy.h"
 #include "scheduler/state/data/data_list.h"
 #include "scheduler/state/data/locality.h"
+#include "scheduler/state/persist/state_codec.h"
+#include "scheduler/state/placement/rules_place.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/rules_place.h"
-#include "scheduler/state/state_codec.h"
 #include "scheduler/state/state_feature.h"
 
 #define ADD_LINE(p, list, ...)                                                                     \

@@ -7,7 +7,7 @@
 #include "proto/base/str.h"
 #include "proto/model/setting_versions.h"
 #include "proto/validate/route.h"
-#include "scheduler/state/members.h"
+#include "scheduler/state/identity/members.h"
 #include "scheduler/state/release_claims.h"
 
 #define OPTIONS "--api-host, --webhook-host and --sandbox-domain"

@@ -5,7 +5,7 @@
 #ifndef ORLOP_SCHEDULER_FEATURES_JOBS_STATE_JOBS_H
 #define ORLOP_SCHEDULER_FEATURES_JOBS_STATE_JOBS_H
 
-#include "scheduler/state/job_state.h"
+#include "scheduler/state/apps/job_state.h"
 
 enum {
     JOBS_ACTIVE_MAX = 32,   /* runs of one job that have not ended */

@@ -6,7 +6,7 @@
 #include "scheduler/features/snapshots/state/apply_snap.h"
 #include "scheduler/state/apply/apply_internal.h"
 #include "scheduler/state/data/data_inventory.h"
-#include "scheduler/state/net_standalone.h"
+#include "scheduler/state/network_admin/net_standalone.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/rows.h"
 #include "scheduler/state/state_feature.h"

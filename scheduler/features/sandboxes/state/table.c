@@ -7,9 +7,9 @@
 #include "proto/model/state_version.h"
 #include "scheduler/features/snapshots/state/info.h"
 #include "scheduler/features/snapshots/state/snaps.h"
+#include "scheduler/state/placement/rules_place.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/rows.h"
-#include "scheduler/state/rules_place.h"
 #include "scheduler/state/state_feature.h"
 #include "scheduler/state/swap_locks.h"
 

@@ -6,7 +6,7 @@
 
 #include "pb_list.h"
 #include "proto/validate/snapshot_file.h"
-#include "scheduler/state/names.h"
+#include "scheduler/state/apps/names.h"
 
 static char *cast_away_const(const char *text) {
     return (char *) (uintptr_t) text;

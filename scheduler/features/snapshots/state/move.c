@@ -12,7 +12,7 @@
 #include "scheduler/state/data/data_list.h"
 #include "scheduler/state/data/data_mounts.h"
 #include "scheduler/state/data/locality.h"
-#include "scheduler/state/rules_place.h"
+#include "scheduler/state/placement/rules_place.h"
 #include "selection.h"
 #include "target_fit.h"
 

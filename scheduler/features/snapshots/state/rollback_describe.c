@@ -7,8 +7,8 @@
 #include "pb_list.h"
 #include "proto/model/revision.h"
 #include "rollback.h"
+#include "scheduler/state/apps/leftovers.h"
 #include "scheduler/state/data/data_inventory.h"
-#include "scheduler/state/leftovers.h"
 #include "scheduler/state/rules.h"
 #include "swaps.h"
 

@@ -6,7 +6,7 @@
 #include "data_only.h"
 #include "info.h"
 #include "pb_list.h"
-#include "scheduler/state/leftovers.h"
+#include "scheduler/state/apps/leftovers.h"
 #include "scheduler/state/release/release.h"
 #include "scheduler/state/rules.h"
 #include "swaps.h"

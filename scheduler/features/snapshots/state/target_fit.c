@@ -3,7 +3,7 @@
 
 #include <errno.h>
 
-#include "scheduler/state/rules_place.h"
+#include "scheduler/state/placement/rules_place.h"
 
 int target_fit_find_live_node(const struct state *s, const char *name, const struct node **ret,
                               struct err *why) {

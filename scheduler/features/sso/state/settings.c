@@ -4,7 +4,7 @@
 #include <errno.h>
 
 #include "proto/validate/oidc_url.h"
-#include "scheduler/state/users.h"
+#include "scheduler/state/identity/users.h"
 
 enum {
     WORD_MAX = 512,

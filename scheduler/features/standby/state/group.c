@@ -8,8 +8,8 @@
 #include "scheduler/state/data/data_inventory.h"
 #include "scheduler/state/data/data_records.h"
 #include "scheduler/state/data/volname.h"
+#include "scheduler/state/placement/rules_place.h"
 #include "scheduler/state/release/standby_owner.h"
-#include "scheduler/state/rules_place.h"
 #include "scheduler/state/shares.h"
 
 bool standby_of(const struct service *svc, struct standby *ret) {

@@ -12,9 +12,9 @@
 #include "quota_lingering.h"
 #include "quota_net.h"
 #include "scheduler/state/admission/quota_bytes.h"
+#include "scheduler/state/apps/secret_store.h"
 #include "scheduler/state/network/net.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/secret_store.h"
 #include "scheduler/state/shares.h"
 #include "tenants.h"
 

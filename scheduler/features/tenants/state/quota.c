@@ -12,7 +12,7 @@
 #include "quota_math.h"
 #include "quota_stopped.h"
 #include "quota_volumes.h"
-#include "scheduler/state/job_state.h"
+#include "scheduler/state/apps/job_state.h"
 #include "scheduler/state/release/legacy.h"
 #include "scheduler/state/release/release.h"
 #include "scheduler/state/rules.h"

@@ -8,7 +8,7 @@
 #include "proto/model/egress.h"
 #include "proto/model/microvm.h"
 #include "proto/model/state_version.h"
-#include "scheduler/state/node_support.h"
+#include "scheduler/state/nodes/node_support.h"
 #include "scheduler/state/policy.h"
 
 int untrusted_check(const Orlop__Tenant *t, const Orlop__Tenant *old, struct err *why) {

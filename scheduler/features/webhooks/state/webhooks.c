@@ -6,7 +6,7 @@
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
 #include "proto/validate/check.h"
-#include "scheduler/state/names.h"
+#include "scheduler/state/apps/names.h"
 #include "scheduler/state/rows.h"
 
 enum { WEBHOOK_BUDGET = 1 << 20, WEBHOOK_KIND_LEN = 64 };
