@@ -30,13 +30,30 @@ static int check_start_command(struct err *err) {
     return err_say(err, -ECHILD, "the start command has failed: %s", status);
 }
 
+/* The deadline can end an attempt before it has printed anything. The previous attempt's output then says what is wrong. */
+static int run_attempt(struct job *j, const struct job_command *c, struct err *err) {
+    struct buf output;
+    buf_init(&output, OUTPUT_BYTES);
+    struct job_command attempt = *c;
+    attempt.output = &output;
+
+    const int r = job_run_command(j, &attempt, err);
+    if (r == -ETIME && !output.len) {
+        buf_fini(&output);
+        return r;
+    }
+
+    buf_fini(c->output);
+    *c->output = output;
+    return r;
+}
+
 /* An attempt under emulation can take seconds, so the pause grows with it, and leaves the CPU to the start command. */
 static int repeat_until_ready(struct job *j, const struct job_command *c, struct err *err) {
     off_t copied = 0;
     for (;;) {
         const int64_t began_ms = clock_mono_ms();
-        buf_reset(c->output);
-        const int r = job_run_command(j, c, err);
+        const int r = run_attempt(j, c, err);
         copy_start_log(j, &copied);
         if (check_start_command(err) < 0) return -ECHILD;
         if (r != -ECHILD) return r;

@@ -285,8 +285,14 @@ case_the_interpreter_needs_the_access_token() {
 }
 
 case_a_template_is_kept_if_its_successor_is_never_ready() {
-    expect_output 1 'not yet' acme sandbox template create base --image base --memory 192m --start 'exec sleep 1d' \
-        --ready 'echo not yet; false' --timeout 2s
+    # The first attempt fails and the second hangs. On a busy machine, even the first can need a longer timeout.
+    local seconds
+    for seconds in 4 16 64; do
+        expect_output 1 "has not succeeded within $seconds s" acme sandbox template create base --image base --memory 192m \
+            --start 'exec sleep 1d' --ready 'test -e /tmp/tried && exec sleep 1d; : >/tmp/tried; echo not yet; false' --timeout ${seconds}s
+        [[ $out != *"not yet"* ]] || break
+    done
+    expect_match "the output of the last complete attempt" "not yet" "$out"
     expect_output 0 'base .* warm' acme sandbox template ls
 }
 
