@@ -12,6 +12,7 @@
 #include <sys/random.h>
 
 #include "backup.pb-c.h"
+#include "build.pb-c.h"
 #include "cli/client/client.h"
 #include "cli/client/context.h"
 #include "data.pb-c.h"
@@ -21,6 +22,7 @@
 #include "metrics.pb-c.h"
 #include "preview.pb-c.h"
 #include "problems.pb-c.h"
+#include "programs.pb-c.h"
 #include "proto/base/mem.h"
 #include "rpc.pb-c.h"
 #include "sandbox.pb-c.h"
@@ -28,6 +30,7 @@
 #include "snapshot_pack.pb-c.h"
 #include "source.pb-c.h"
 #include "sso.pb-c.h"
+#include "syslog.pb-c.h"
 #include "team.pb-c.h"
 #include "traffic.pb-c.h"
 #include "usage.pb-c.h"
@@ -350,6 +353,9 @@ static const struct row {
     ROW_OF(SOURCE_METHOD, SOURCE_PROMOTE, source_promote_request),
     ROW_OF(SOURCE_METHOD, SOURCE_PROMOTE_PLAN, source_promote_request),
     ROW_OF(SOURCE_METHOD, SOURCE_HOOK, source_hook_request),
+    ROW_OF(BUILD_METHOD, BUILD_NODE, build_node_request),
+    ROW_OF(BUILD_METHOD, BUILD_RUN, build_node),
+    ROW_OF(PROGRAMS_METHOD, NODE_PROGRAMS, programs_request),
     ROW_OF(SYSLOG_METHOD, SYSLOG_SET, syslog_set_request),
     ROW_OF(SYSLOG_METHOD, SYSLOG_STATUS, empty),
     ROW_OF(TEAM_METHOD, USER_LIST, empty),
@@ -416,19 +422,34 @@ static int try_all(const ProtobufCEnumDescriptor *all, int argc, char **argv) {
     return 0;
 }
 
+/* tenant.sh checks that the schema has no others. */
+static const ProtobufCEnumDescriptor *const method_enums[] = {
+    &orlop__method__descriptor,
+    &orlop__backup_method__descriptor,
+    &orlop__build_method__descriptor,
+    &orlop__data_method__descriptor,
+    &orlop__history_method__descriptor,
+    &orlop__images_method__descriptor,
+    &orlop__pack_method__descriptor,
+    &orlop__preview_method__descriptor,
+    &orlop__problems_method__descriptor,
+    &orlop__programs_method__descriptor,
+    &orlop__sandbox_method__descriptor,
+    &orlop__snapshot_method__descriptor,
+    &orlop__source_method__descriptor,
+    &orlop__sso_method__descriptor,
+    &orlop__syslog_method__descriptor,
+    &orlop__team_method__descriptor,
+    &orlop__traffic_method__descriptor,
+    &orlop__usage_method__descriptor,
+    &orlop__variable_method__descriptor,
+};
+
 int main(int argc, char **argv) {
     if (argc < 4) return 2;
     canary = argv[2];
     (void) setvbuf(stdout, NULL, _IOLBF, 0);
-    return try_all(&orlop__method__descriptor, argc, argv) ||
-           try_all(&orlop__images_method__descriptor, argc, argv) ||
-           try_all(&orlop__traffic_method__descriptor, argc, argv) ||
-           try_all(&orlop__problems_method__descriptor, argc, argv) ||
-           try_all(&orlop__snapshot_method__descriptor, argc, argv) ||
-           try_all(&orlop__data_method__descriptor, argc, argv) ||
-           try_all(&orlop__sandbox_method__descriptor, argc, argv) ||
-           try_all(&orlop__usage_method__descriptor, argc, argv) ||
-           try_all(&orlop__variable_method__descriptor, argc, argv) ||
-           try_all(&orlop__pack_method__descriptor, argc, argv) ||
-           try_all(&orlop__backup_method__descriptor, argc, argv);
+    for (size_t i = 0; i < array_len(method_enums); i++)
+        if (try_all(method_enums[i], argc, argv)) return 1;
+    return 0;
 }

@@ -215,6 +215,8 @@ row "up: docker.sock in a micro-VM" "proto/model/microvm.c" "cannot be mounted i
     eval 'wants "volumes: [/run/docker.sock:/s], isolation: microvm" | grep -o "cannot be mounted in a guest"'
 
 # --- by his token: every method of the API, for all that has a name
+expect "the enums of methods that tenant.c tries" "$(cat "$test_root"/proto/schema/*.proto | grep -c '^enum [A-Za-z]*Method ')" \
+    "$(grep -o '&orlop__[a-z_]*method__descriptor' "$test_root/tests/hostile/tenant.c" | wc -l)"
 for role in admin viewer; do
     on 1 "$ORLOP_BUILD/tests/hostile/hostile_tenant" mallory-$role canary alice vault alice@vault vault-near-1 near vault_safe \
         alice@vault_safe jewel m1 "$(alice ps -q near)" mallory probe >"$test_dir/asked" 2>&1 || fail "hostile_tenant: $(tail "$test_dir/asked")"
