@@ -10,7 +10,6 @@
 #include "image_volumes.h"
 #include "proto/base/image_name.h"
 #include "proto/base/mem.h"
-#include "proto/model/built_image.h"
 #include "proto/model/state_version.h"
 #include "route_ports.h"
 #include "up.h"
@@ -189,12 +188,11 @@ static bool on_deployed_app(struct pipeline *p) {
     /* If access to the app is denied, the apply request fails later with a better message. */
     if (request_failed(p) && p->error.code != -EPERM) return yield_step(p, PIPELINE_FAILED, finish);
     if (m) p->deployed = m->app;
-    return set_next_stage(p, p->with_deployed);
+    return set_next_stage(p, find_deployed_image);
 }
 
-static bool read_deployed_app(struct pipeline *p, stage_fn *next) {
-    if (p->spec.app) return set_next_stage(p, next);
-    p->with_deployed = next;
+static bool read_deployed_app(struct pipeline *p) {
+    if (p->spec.app) return set_next_stage(p, find_deployed_image);
     orlop__app_spec_request__init(&p->spec);
     p->spec.app = p->app->name;
     p->spec.as_accepted = true;
@@ -203,33 +201,6 @@ static bool read_deployed_app(struct pipeline *p, stage_fn *next) {
     p->response_type = &orlop__app_spec_answer__descriptor;
     p->error = (struct err){0};
     return yield_step(p, PIPELINE_REQUEST, on_deployed_app);
-}
-
-static bool is_built_without_root(const Orlop__ImageInfo *m) {
-    for (size_t i = 0; i < m->n_names; i++)
-        if (str_starts(m->names[i], BUILT_IMAGE_PREFIX)) return true;
-    return false;
-}
-
-/* An image without names is an earlier build, which the present one has replaced. */
-static bool on_deployed_build(struct pipeline *p) {
-    const Orlop__ImageInfo *m = p->response;
-    if (!m || !m->n_names || is_built_without_root(m) == is_built_without_root(p->present))
-        return pin_image_digest(p, p->present->digest);
-    p->sources = SOURCE_BUILD;
-    return set_next_stage(p, try_next_source);
-}
-
-/* Builds with and without root have separate names. If the other kind is deployed, the present
- * image may be much older than both that and the user's files, so it is built again. */
-static bool check_present_build(struct pipeline *p) {
-    const char *name = p->service->name;
-    const Orlop__Service *own =
-        p->deployed ? up_find_service(p->deployed, name, strlen(name)) : NULL;
-    if (!own || !str_eq(own->image, p->image) || !*own->image_digest ||
-        str_eq(own->image_digest, p->present->digest))
-        return pin_image_digest(p, p->present->digest);
-    return request_image(p, ORLOP__METHOD__IMAGE_RESOLVE, own->image_digest, on_deployed_build);
 }
 
 static bool is_built_for_another_app(const struct pipeline *p, const Orlop__ImageInfo *m) {
@@ -277,21 +248,30 @@ static bool on_resolved(struct pipeline *p) {
                        "cannot pull '%s'; using the image that was built for another app",
                        p->image);
         return yield_step(p, PIPELINE_WARNING, next_image);
-    } else if (m && !m->remote && !asked_registry && (p->sources & SOURCE_BUILD) &&
-               !p->provisional) {
-        p->present = m;
-        return read_deployed_app(p, check_present_build);
     } else if (m && (!m->remote || (may_pull && *m->lost_on &&
                                     m->origin == ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY))) {
         return pin_image_digest(
             p, m->digest); /* nodes pull a lost image by digest, even if its tag has moved */
     }
     if (asked_registry || p->pull_failed) return set_next_stage(p, try_next_source);
-    return read_deployed_app(p, find_deployed_image);
+    return read_deployed_app(p);
 }
 
 static bool request_image_resolve(struct pipeline *p) {
     return request_image(p, ORLOP__METHOD__IMAGE_RESOLVE, p->image, on_resolved);
+}
+
+/* The user's last build may be much older than both the deployed image and the user's files. */
+static bool on_present_image(struct pipeline *p) {
+    if (p->error.code != -ESTALE) return on_resolved(p);
+    p->sources = SOURCE_BUILD;
+    return set_next_stage(p, try_next_source);
+}
+
+static bool request_present_image(struct pipeline *p) {
+    (void) request_image(p, ORLOP__METHOD__IMAGE_RESOLVE, p->image, on_present_image);
+    if ((p->sources & SOURCE_BUILD) && !p->provisional) p->ref.buildable = p->image;
+    return true;
 }
 
 static bool on_pulled(struct pipeline *p) {
@@ -335,7 +315,7 @@ static bool try_next_source(struct pipeline *p) {
         p->ref.platform = (char *) (uintptr_t) p->policy.platform;
         return true;
     }
-    if (consume_image_source_flag(p, SOURCE_PRESENT)) return request_image_resolve(p);
+    if (consume_image_source_flag(p, SOURCE_PRESENT)) return request_present_image(p);
     if (consume_image_source_flag(p, SOURCE_PULL))
         return p->dry_run ? dry_run_pull(p) : yield_step(p, PIPELINE_PULL, on_pulled);
     if (consume_image_source_flag(p, SOURCE_FALLBACK)) return request_image_resolve(p);

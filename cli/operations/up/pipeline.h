@@ -57,8 +57,6 @@ struct pipeline {
     bool provisional; /* a dry run looks for an image that the deployment would replace */
     Orlop__AppSpecRequest spec;
     const Orlop__App *deployed;
-    bool (*with_deployed)(struct pipeline *p); /* the stage that waits for `deployed` */
-    const Orlop__ImageInfo *present;           /* the existing build of the current image */
     struct volume_lender *lenders;
 };
 

@@ -270,6 +270,11 @@ static void handle_image_resolve(struct sched *s, struct bus_stream *stream,
         inspect_for_tenant(s, stream, &r);
         return;
     }
+    if (*r.buildable && !*r.tenant && tag_moves_is_outdated(s, r.for_app, r.buildable, r.name)) {
+        bus_fail(stream, -ESTALE, "app %.64s runs a later image than this build of %.100s",
+                 r.for_app, r.buildable);
+        return;
+    }
     auto_free char *pulled = image_names_tenant_pinned_ref(s, &r);
     /* A tenant that has not pulled the name can only get a shared image, which no deployment replaces. */
     if ((pulled || !*r.tenant) && respond_with_kept_image(s, stream, &r)) return;

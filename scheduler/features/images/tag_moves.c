@@ -114,3 +114,16 @@ struct tag_choice tag_moves_choose_image(const struct sched *s, const char *tena
 
     return tag_choice_of(a, full, find_tag_record(s, (struct tag_key){tenant, full}).move);
 }
+
+bool tag_moves_is_outdated(const struct sched *s, const char *app, const char *image,
+                           const char *stored) {
+    char hex[IMAGE_HEX_MAX];
+    auto_free char *full = NULL, *stored_full = NULL;
+    const struct app *a = tenant_of(app).set ? NULL : state_app(&s->state, app);
+    if (!a || a->removing || image_name_parse(image, &full, hex, NULL) < 0 || *hex ||
+        image_name_parse(stored, &stored_full, hex, NULL) < 0 || *hex)
+        return false;
+
+    const struct tag_record r = find_tag_record(s, (struct tag_key){"", stored_full});
+    return *r.digest && tag_choice_is_outdated(a, full, r.digest, r.move);
+}

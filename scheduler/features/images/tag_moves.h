@@ -24,5 +24,8 @@ void tag_moves_propose(struct sched *s, Orlop__Entry *e);
 /* tag_choice_of() for a request, which also sees the tags that are only proposed. */
 struct tag_choice tag_moves_choose_image(const struct sched *s, const char *tenant, const char *app,
                                          const char *image);
+/* tag_choice_is_outdated() for a request. IMAGE is the name in APP's Compose file, and STORED the caller's tag for it. */
+bool tag_moves_is_outdated(const struct sched *s, const char *app, const char *image,
+                           const char *stored);
 
 #endif

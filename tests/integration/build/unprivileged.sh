@@ -67,6 +67,18 @@ case_a_token_builds_and_deploys_its_app() {
     echo four >file
     expect_code 0 orlop up
     expect_output 0 "^four$" orlop exec -T web cat /file </dev/null
+    # The same holds once a build that was never deployed has taken the deployed image's name.
+    echo five >file
+    expect_code 0 orlop build
+    echo six >file
+    expect_code 0 orlop --context shop up
+    expect_output 0 "^six$" orlop exec -T web cat /file </dev/null
+    # A build that is later than the deployment is used as it is.
+    echo seven >file
+    expect_code 0 orlop build
+    echo eight >file
+    expect_code 0 orlop up
+    expect_output 0 "^seven$" orlop exec -T web cat /file </dev/null
 
     context plain --app shop
     expect_output 7 "created without --build" orlop --context plain up --build

@@ -54,3 +54,11 @@ struct tag_choice tag_choice_of(const struct app *a, const char *full, const Orl
     const bool has_update = *move->explicit_digest && move->explicit_unix_ms > deployed.since_ms;
     return (struct tag_choice){deployed.digest, has_update ? move->explicit_digest : NULL};
 }
+
+bool tag_choice_is_outdated(const struct app *a, const char *full, const char *digest,
+                            const Orlop__TagMove *move) {
+    const bool time_is_known = move && str_eq(move->explicit_digest, digest);
+    const struct deployed_image deployed = find_newest_deployed_image(a, full);
+    return time_is_known && deployed.digest && !str_eq(deployed.digest, digest) &&
+           move->explicit_unix_ms < deployed.since_ms;
+}

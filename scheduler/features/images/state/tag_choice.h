@@ -14,4 +14,9 @@ struct tag_choice {
 /* MOVE (may be NULL) is from the record of the tag FULL. */
 struct tag_choice tag_choice_of(const struct app *a, const char *full, const Orlop__TagMove *move);
 
+/* Whether A has received another image as FULL since MOVE gave DIGEST its name. That happens if a promotion or another
+ * user deployed it, because builds with and without root have separate names. */
+bool tag_choice_is_outdated(const struct app *a, const char *full, const char *digest,
+                            const Orlop__TagMove *move);
+
 #endif
