@@ -11,6 +11,7 @@
 #   <!-- test: COMMAND -->       what the reader does by other means, as switching a machine off: a function of the test.
 #                                When it returns 77, the rest of the page is left out.
 # A command that only looks, or has "# a moment later", is asked until it says what is shown. PAGE_SHOW=1 prints what each one has said.
+# page_shell=FUNCTION runs the commands instead of page_type.
 # shellcheck shell=bash
 declare -A page_words
 page_looks='^(curl|docker ps|orlop (ps|status|why|logs|(node|app|tenant) ls|job history))( |$)|# a moment later'
@@ -45,7 +46,7 @@ page_type() {
 
 # page_says MACHINE COMMAND CODE PATTERN
 page_says() {
-    page_type "$1" "$2"
+    "${page_shell:-page_type}" "$1" "$2"
     [ "$page_code" = "$3" ] && [[ -z $4 || $(squeeze <"$test_dir/page.out")$'\n' =~ ^$4 ]]
 }
 

@@ -8,7 +8,8 @@ cd "$test_dir" || exit
 echo "127.0.0.1 localhost" >"$test_dir.hosts" # beside it: machines may have no mount of what is in there
 mount --bind "$test_dir.hosts" /etc/hosts || fail "no names"
 helpers=() # pids
-test_cleanup() {
+test_cleanup() { routes_cleanup; }
+routes_cleanup() {
     [ ${#helpers[@]} = 0 ] || { kill "${helpers[@]}" 2>/dev/null; wait "${helpers[@]}" 2>/dev/null; }
     umount /etc/hosts
     rm "$test_dir.hosts"

@@ -15,19 +15,17 @@ if [ "${NODE_INSIDE-}" != 1 ]; then # these steps need the network, so they prec
 fi
 . "$(dirname "$0")/../lib/cluster.sh"
 . "$test_root/tests/lib/hosts.sh"
+. "$test_root/tests/lib/server.sh"
 export ORLOP_TEST_PATIENCE=10 ORLOP_VM_NESTED=1
 server=ann@192.0.2.1 work=$(realpath "${ORLOP_VM_WORK:-$test_dir}") release=${ORLOP_RELEASE:+$(realpath "$ORLOP_RELEASE")}
 
 ok() { expect_code 0 laptop orlop "$@" </dev/null; }
-on_server() { laptop ssh -n -o ConnectTimeout=120 -o ServerAliveInterval=40 $server "$@"; }
 
 prepare_laptop() {
     laptop_new
     if [ -n "$release" ]; then cp "$release"/{install.sh,SHA256SUMS,*amd64.tar.gz} .; else cp "${kernel_package%.deb}.tar.gz" . && release_new; fi
     expect_code 0 laptop sh install.sh orlop-client-*.tar.gz
-    cp "$ORLOP_VM_IMAGE/ssh_key" .ssh/id_ed25519 && rm .ssh/id_ed25519.pub
-    echo "192.0.2.1 $(<"$ORLOP_VM_IMAGE/ssh_host_ed25519_key.pub")" >.ssh/known_hosts
-    chown -R "$laptop_uid" .ssh
+    server_trust
     laptop mkdir site vm
     laptop sh -c 'umask 077 && echo "a long test passphrase" >passphrase'
     # Before the boot: the guest's clock falls behind, and a later certificate would not be valid yet.
@@ -66,24 +64,7 @@ volumes: {data: }
 END
 }
 
-# When the guest reboots, QEMU either resets the processor or exits, and must then be started again.
-start_server() {
-    ip tuntap add server mode tap && ip link set server master lan up || fail "cannot create the guest's interface"
-    busybox httpd -f -p 192.0.2.254:3142 -h "$ORLOP_VM_IMAGE/repository" &
-    background=($!)
-    for boot in 1 2; do
-        "$test_root/tests/vm/qemu" "$work/disk" "$work/console-$boot.log" 10000 \
-            -netdev tap,id=lan,ifname=server,script=no,downscript=no -device virtio-net-device,netdev=lan -device virtio-rng-device
-    done &
-    background+=($!)
-    wait_until 120 on_server true || fail "the guest does not boot: $(tail "$work"/console-*.log)"
-}
-test_cleanup() {
-    [ -n "${background-}" ] || return 0
-    kill "${background[@]}"
-    wait "${background[@]}"
-    ip link delete server
-}
+test_cleanup() { server_stop; }
 
 write_page() { ok -p "$1" exec -T web sh -c "echo $2 >/data/index.html"; } # APP TEXT
 get_site() { laptop curl -fsSm 60 --cacert site/crt --resolve site.test:443:192.0.2.1 https://site.test; }
@@ -182,6 +163,6 @@ case_healthy() {
 
 rm -f "$work"/console-*.log
 prepare_laptop
-start_server
+server_start "$work"
 (run_cases "${@:2}") || fail "the guest's journal: $(on_server 'sync; sudo journalctl -n 100')"
 on_server sync
