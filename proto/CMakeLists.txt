@@ -27,7 +27,7 @@ add_library(orlop_proto STATIC validate/check.c model/check_bounds.c validate/ch
 target_link_libraries(orlop_proto PUBLIC orlop_arena orlop_pb orlop_pb_keeper orlop_settings
   PkgConfig::libprotobuf_c)
 
-target_sources(orlop_proto PRIVATE validate/source_settings.c validate/source_status.c model/ipv6.c model/ipv6_map.c model/node_files.c model/node_path.c)
+target_sources(orlop_proto PRIVATE validate/source_settings.c validate/source_status.c model/ipv6.c model/ipv6_map.c model/node_files.c model/node_path.c model/unhashed.c)
 
 add_subdirectory(guest)
 add_subdirectory(http)

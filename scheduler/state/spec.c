@@ -11,6 +11,7 @@
 #include "proto/model/docker_socket.h"
 #include "proto/model/shared_ns.h"
 #include "proto/model/template.h"
+#include "proto/model/unhashed.h"
 
 enum { VIEW_HEAD_BYTES = 64 }; /* ids, an address, what is known of it in short */
 
@@ -194,20 +195,8 @@ static size_t ports_of_task(const Orlop__Service *s, Orlop__Port *first, Orlop__
 
 int spec_hash_service(const struct spec *p, struct spec_service *out) {
     Orlop__Service bare = *out->def; /* shallow: packed and dropped */
-    bare.n_depends_on = 0;
-    bare.replicas = 0;
-    bare.n_service_labels = 0; /* nothing of a task, as is the next */
-    bare.update = bare.rollback = NULL;
-    bare.choice = NULL;
-    bare.schedule = NULL;
-    bare.autoscale = NULL;
-    bare.canary = NULL;
-    bare.snapshot = NULL;
-    bare.standby = NULL;
-    bare.n_routes = 0;
-    bare.unread_labels = NULL;
-    bare.never_pull = false;
-    bare.oom_score_adj_is_zero = false; /* older releases ran the same file without it */
+    unhashed_clear(&bare);
+    bare.n_depends_on = 0; /* hashed by add_dependencies */
     auto_free Orlop__Port *ports = mem_array(bare.n_ports + 1, sizeof *ports);
     auto_free Orlop__Port **list = mem_array(bare.n_ports + 1, sizeof *list);
     auto_free Orlop__ContentUse **secrets =

@@ -6,6 +6,7 @@
 #include "deploy.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/model/unhashed.h"
 #include "up.h"
 
 /* Copies the member of OLD->LIST whose KEY is NAME to APP->LIST, where it replaces one of that name. */
@@ -51,14 +52,8 @@ static void keep_old_service_definition(Orlop__App *app, size_t index, const Orl
     const Orlop__Service *s = app->services[index];
     Orlop__Service *was = up_find_service(old, s->name, strlen(s->name));
     if (!was) return;
-    was->replicas = s->replicas;
-    was->schedule = s->schedule;
-    was->autoscale = s->autoscale;
-    was->canary = s->canary;
-    was->never_pull = s->never_pull;
-    was->routes = s->routes;
-    was->n_routes = s->n_routes;
-    was->unread_labels = s->unread_labels;
+    unhashed_copy(UNHASHED_COUNT | UNHASHED_SCHEDULE | UNHASHED_ROUTING | UNHASHED_PULL_POLICY, s,
+                  was);
     app->services[index] = was;
     keep_old_secrets_and_configs(app, old, was, a);
     keep_old_networks_and_volumes(app, old, was, a);

@@ -5,6 +5,7 @@
 #include "content_versions.h"
 #include "legacy.h"
 #include "proto/base/str.h"
+#include "proto/model/unhashed.h"
 #include "proto/validate/route.h"
 #include "scheduler/state/rules.h"
 
@@ -76,16 +77,13 @@ static bool can_keep_count(const Orlop__Service *was, const Orlop__Service *def)
 }
 
 static void keep_count_and_policies(const Orlop__Service *was, Orlop__Service *def) {
-    if (can_keep_count(was, def)) {
-        def->replicas = was->replicas;
-        def->autoscale = was->autoscale;
-    }
-    def->snapshot = was->snapshot;
+    if (can_keep_count(was, def)) unhashed_copy(UNHASHED_COUNT, was, def);
+    unhashed_copy(UNHASHED_SNAPSHOTS, was, def);
 
     /* A failover relies on the lease of the containers, so its policy changes with that. */
     const bool same_lease = was->start_needs_lease == def->start_needs_lease &&
                             was->lease_extra_ms == def->lease_extra_ms;
-    if (same_lease) def->standby = was->standby;
+    if (same_lease) unhashed_copy(UNHASHED_STANDBY, was, def);
 }
 
 /* Returns the accepted ROUTE for the containers of NEXT, or NULL if they cannot serve it. */

@@ -473,6 +473,43 @@ static void hash_of(const Orlop__App *app, char ret[static SPEC_HASH_MAX]) {
     spec_unref(p);
 }
 
+/* If this hash changes, an upgrade replaces every container. */
+static void test_unhashed_fields_keep_the_released_hash(void **state) {
+    (void) state;
+    static const char released[] = "baf50b15c6c6d6fbe69f332482f23fe1";
+    Orlop__Service web = ORLOP__SERVICE__INIT;
+    Orlop__App app = ORLOP__APP__INIT;
+    char hash[SPEC_HASH_MAX];
+    web.name = "web";
+    web.image = "nginx";
+    app.services = (Orlop__Service *[]){&web};
+    app.n_services = 1;
+    hash_of(&app, hash);
+    assert_string_equal(hash, released);
+
+    web.replicas = 3;
+    web.autoscale = &(Orlop__Autoscale) ORLOP__AUTOSCALE__INIT;
+    web.routes = (Orlop__Route *[]){&(Orlop__Route) ORLOP__ROUTE__INIT};
+    web.n_routes = 1;
+    web.unread_labels = "no rule";
+    web.canary = &(Orlop__Canary) ORLOP__CANARY__INIT;
+    web.schedule = &(Orlop__Schedule) ORLOP__SCHEDULE__INIT;
+    web.snapshot = &(Orlop__SnapshotPolicy) ORLOP__SNAPSHOT_POLICY__INIT;
+    web.standby = &(Orlop__StandbyPolicy) ORLOP__STANDBY_POLICY__INIT;
+    web.never_pull = true;
+    web.update = web.rollback = &(Orlop__UpdateConfig) ORLOP__UPDATE_CONFIG__INIT;
+    web.choice = &(Orlop__Choice) ORLOP__CHOICE__INIT;
+    web.service_labels = (Orlop__KeyValue *[]){&(Orlop__KeyValue) ORLOP__KEY_VALUE__INIT};
+    web.n_service_labels = 1;
+    web.oom_score_adj_is_zero = true;
+    hash_of(&app, hash);
+    assert_string_equal(hash, released);
+
+    web.read_only = true;
+    hash_of(&app, hash);
+    assert_string_not_equal(hash, released);
+}
+
 static void test_another_order_of_a_mapping_is_no_change(void **state) {
     (void) state;
     Orlop__KeyValue x = {PROTOBUF_C_MESSAGE_INIT(&orlop__key_value__descriptor), "X", "1"}, y = x,
@@ -614,6 +651,7 @@ int main(void) {
         cmocka_unit_test(test_a_new_login_is_no_new_revision),
         cmocka_unit_test(test_the_newest_logins_are_kept),
         cmocka_unit_test(test_names_of_images_are_bounded_and_outlive_a_start),
+        cmocka_unit_test(test_unhashed_fields_keep_the_released_hash),
         cmocka_unit_test(test_a_tenant_evicts_only_its_own_tags),
         cmocka_unit_test(test_each_replica_has_the_lowest_free_port_of_a_range),
         cmocka_unit_test(test_of_a_range_the_ports_of_the_cluster_are_left_out),
