@@ -26,6 +26,7 @@ struct aprobes {
     unsigned reads;
     struct timer round, publish;
     struct probe_result saved;
+    bool has_unencrypted_peer;
     Orlop__PathFault faults[NODE_PATH_FAULTS_MAX], *fault_list[NODE_PATH_FAULTS_MAX];
 
     /* The network thread reads these while `reconnecting` is set. */
@@ -87,7 +88,10 @@ static void save_result(struct aprobes *p) {
         describe_failure(p, list_entry(t->failed.next, struct probe_peer, queue), &now);
     else if (t->own_number && (t->n_confirmed == t->n || t->n_confirmed >= PROBE_PENDING_MAX))
         now.state = PROBES_OK;
-    if (now.state == p->saved.state && str_eq(now.text, p->saved.text)) return;
+    now.unencrypted = p->has_unencrypted_peer || !has_wireguard(p->core);
+    if (now.state == p->saved.state && str_eq(now.text, p->saved.text) &&
+        now.unencrypted == p->saved.unencrypted)
+        return;
     if (now.state == PROBES_FAILED) log_warn("net.probe", "what=\"%s\"", now.text);
     int r = probe_result_save(&p->core->paths, &now);
     if (r < 0)
@@ -224,12 +228,14 @@ void aprobes_set_peers(struct aprobes *p, uint32_t own_number, Orlop__ViewPeer *
     if (own_number && !open_socket(p)) return;
     struct probe_peer *v = core_require_alloc(mem_array(n + 1, sizeof *v));
     size_t count = 0;
+    p->has_unencrypted_peer = false;
     for (size_t i = 0; own_number && i < n; i++) {
         const Orlop__ViewPeer *m = peers[i];
         if (m->down || !m->answers_probes) continue;
         v[count] = (struct probe_peer){.number = m->number,
                                        .encrypted = m->wireguard_key.len && has_wireguard(p->core)};
         snprintf(v[count].name, sizeof v->name, "%s", m->node);
+        p->has_unencrypted_peer |= !v[count].encrypted;
         count++;
     }
     if (own_number) listen_for_probes(p);

@@ -13,6 +13,7 @@
 #include "proto/base/str.h"
 #include "proto/model/defaults.h"
 #include "proto/model/microvm.h"
+#include "proto/model/node_files.h"
 #include "proto/model/tenant.h"
 #include "proto/platform/program.h"
 
@@ -53,25 +54,33 @@ static enum profile_state profile_state(const char *name) {
     return MISSING;
 }
 
-static bool load_profile_with_parser(void) {
+static int load_profile_with_parser(struct err *err) {
     static char replace[] = "--replace", no_cache[] = "--skip-cache";
     char path[PROGRAM_PATH_MAX], output[256] = "";
     char *const argv[] = {path, replace, no_cache, NULL};
     int r = program_in_path("apparmor_parser", path);
     if (r == 0) r = program_run(path, argv, profile_text, PARSER_TIMEOUT_MS, output, sizeof output);
-    if (r == 0) return true;
+    if (r == 0) return 0;
     output[strcspn(output, "\n")] = 0;
-    log_warn("apparmor.load",
-             "err=\"apparmor_parser: %s\" next=\"containers get no default profile\"",
-             r < 0 ? err_text(r) : output);
-    return false;
+    return err_say(err, -EIO, "apparmor_parser: %s", r < 0 ? err_text(r) : output);
 }
 
-void apparmor_load_default(void) {
+static bool load_profile_and_report(const struct paths *paths) {
+    struct err err = {0};
+    const bool loaded = load_profile_with_parser(&err) == 0;
+    if (!loaded)
+        log_warn("apparmor.load", "err=\"%s\" next=\"containers get no default profile\"",
+                 err.text);
+    int r = apparmor_error_save(paths, err.text);
+    if (r < 0) log_warn("apparmor.load", "what=\"cannot save the result\" err=\"%s\"", err_text(r));
+    return loaded;
+}
+
+void apparmor_load_default(const struct paths *paths) {
     static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
     static bool failed;
     pthread_mutex_lock(&lock);
-    if (!failed && profile_state(PROFILE) == MISSING) failed = !load_profile_with_parser();
+    if (!failed && profile_state(PROFILE) == MISSING) failed = !load_profile_and_report(paths);
     pthread_mutex_unlock(&lock);
 }
 

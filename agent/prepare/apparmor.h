@@ -8,10 +8,11 @@
 
 #include "manifest.pb-c.h"
 #include "proto/base/err.h"
+#include "proto/base/paths.h"
 
-/* Loads the profile if AppArmor is on and lacks it; blocks. After a failure, which is logged, containers start
- * without it. */
-void apparmor_load_default(void);
+/* Loads the profile if AppArmor is on and lacks it; blocks. After a failure, which `doctor` reports, containers
+ * start without it. */
+void apparmor_load_default(const struct paths *paths);
 /* The profile for the processes of APP's service S; "": none. Borrowed from S, or static. */
 char *apparmor_profile_of(const char *app, const Orlop__Service *s);
 /* Fails if a container that asks for the profile NAME would not start. */

@@ -249,7 +249,7 @@ static int confine(struct prepare *p, struct err *err) {
     spec->no_new_privs = confine_no_new_privs(s);
     settings_copy(s, spec);
     if (!settings_has_oom_score(s)) spec->oom_score_adj = p->in->oom_score;
-    if (!p->vm) apparmor_load_default();
+    if (!p->vm) apparmor_load_default(p->in->paths);
     spec->apparmor = apparmor_profile_of(p->in->task->app, s);
     spec->relayed = p->in->owner.set;
     spec->guard_proc = spec->relayed && !p->vm;

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <stdio.h>
 
 #include "proto/base/clock.h"
 #include "proto/base/str.h"
@@ -88,13 +89,23 @@ int join_check(struct cli *cli, const Orlop__JoinAnswer *admitted) {
                     admitted->role, admitted->name, err.text, cli->paths.run);
 }
 
+static void warn_of_unencrypted_traffic(const char *node) {
+    fprintf(stderr,
+            "orlop: warning: container traffic between %s and another node is not encrypted, "
+            "because a kernel has no WireGuard; 'orlop node inspect' shows which\n",
+            node);
+}
+
 int join_check_node_connectivity(const struct cli *cli, const Orlop__JoinAnswer *admitted) {
     struct probe_result result = {.state = PROBES_UNKNOWN};
     int failing_ms = 0;
     for (int ms = 0; ms < PROBES_TIMEOUT_MS && failing_ms < PROBES_FAILING_MS;
          ms += POLL_INTERVAL_MS) {
         probe_result_load(&cli->paths, &result);
-        if (result.state == PROBES_OK) return 0;
+        if (result.state == PROBES_OK) {
+            if (result.unencrypted) warn_of_unencrypted_traffic(admitted->name);
+            return 0;
+        }
         if (result.state == PROBES_FAILED) failing_ms += POLL_INTERVAL_MS;
         (void) poll(NULL, 0, POLL_INTERVAL_MS);
     }

@@ -57,6 +57,18 @@ static void inspect_state_fs(const char *path, struct doctor_host *m) {
     m->state_on_overlay = fs.f_type == OVERLAYFS_SUPER_MAGIC;
 }
 
+/* The agent loads the profile when a container starts, and tries only once. */
+static void check_apparmor(const struct paths *paths, struct report *r) {
+    char reason[ERR_TEXT_MAX];
+    apparmor_error_load(paths, reason);
+    if (!*reason) return;
+    auto_free char *text = need(mem_printf(
+        "containers run without Orlop's AppArmor profile, which did not load (%s). Fix that, "
+        "then restart Orlop and the containers",
+        reason));
+    report_check(r, DOCTOR_NOTE, "apparmor", text, "");
+}
+
 static int run_checks(struct cli *cli, struct report *r) {
     struct utsname u;
     struct timex clock = {.modes = 0};
@@ -77,6 +89,7 @@ static int run_checks(struct cli *cli, struct report *r) {
     probe_result_load(&cli->paths, &probes);
     if (m.orlop_runs && probes.state == PROBES_FAILED)
         report_check(r, DOCTOR_NOTE, "network", probes.text, probes.remedy);
+    if (m.orlop_runs) check_apparmor(&cli->paths, r);
     return 0;
 }
 

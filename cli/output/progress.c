@@ -121,6 +121,11 @@ void progress_state(struct progress *p, enum progress_mark mark, const char *abo
     }
 }
 
+void progress_erase(struct progress *p) {
+    if (p->lines > 0) fprintf(stderr, "\033[%dA\r\033[J", p->lines);
+    p->lines = 0;
+}
+
 /* A screen that is full would scroll, and the next round be drawn below this one. */
 void progress_show(struct progress *p) {
     struct buf screen;

@@ -28,6 +28,8 @@ void progress_line(struct progress *p, enum progress_mark mark, const char *abou
 /* The same, but without a terminal the line is printed when STATE changes. Other changes of the text are rate-limited. */
 void progress_state(struct progress *p, enum progress_mark mark, const char *about,
                     const char *state, const char *message);
+/* Erases the table, so that the caller can print a message. The next frame appears below that. */
+void progress_erase(struct progress *p);
 void progress_show(struct progress *p);
 void progress_end(struct progress *p);
 

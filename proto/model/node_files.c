@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "defaults.h"
@@ -65,7 +66,7 @@ int probe_result_save(const struct paths *p, const struct probe_result *result) 
         open(paths_run(p, "probes.new", temporary), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
     if (fd < 0) return -errno;
     int n = result->state == PROBES_OK
-                ? dprintf(fd, "ok\n")
+                ? dprintf(fd, "ok\n%s", result->unencrypted ? "unencrypted\n" : "")
                 : dprintf(fd, "failed\n%s\n%s\n", result->text, result->remedy);
     return n < 0 || rename(temporary, path) < 0 ? -errno : 0;
 }
@@ -77,8 +78,24 @@ void probe_result_load(const struct paths *p, struct probe_result *ret) {
     *ret = (struct probe_result){.state = PROBES_UNKNOWN};
     if (fd_read_file(AT_FDCWD, paths_run(p, "probes", path), 2 * sizeof *ret, &text, NULL) < 0)
         return;
-    if (str_eq(text, "ok\n"))
+    ret->unencrypted = str_eq(text, "ok\nunencrypted\n");
+    if (str_starts(text, "ok\n"))
         ret->state = PROBES_OK;
     else if (sscanf(text, "failed\n%511[^\n]\n%511[^\n]", ret->text, ret->remedy) == 2)
         ret->state = PROBES_FAILED;
+}
+
+int apparmor_error_save(const struct paths *p, const char *reason) {
+    char path[PATHS_FULL_MAX];
+    paths_run(p, "apparmor-error", path);
+    if (!*reason) return remove_file(path);
+    return fd_replace_file(AT_FDCWD, path, reason, strlen(reason), 0644);
+}
+
+void apparmor_error_load(const struct paths *p, char ret[static ERR_TEXT_MAX]) {
+    char path[PATHS_FULL_MAX];
+    auto_free char *text = NULL;
+    int r = fd_read_file(AT_FDCWD, paths_run(p, "apparmor-error", path), ERR_TEXT_MAX, &text, NULL);
+    snprintf(ret, ERR_TEXT_MAX, "%s", r < 0 ? "" : text);
+    str_make_printable(ret, "");
 }

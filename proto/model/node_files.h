@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Two small files through which local commands and the daemons exchange facts about a node's connectivity. They also
+/* Small files through which local commands and the daemons exchange facts about a node. They also
  * work on a worker node, which has no API. Any thread. */
 #ifndef ORLOP_PROTO_MODEL_NODE_FILES_H
 #define ORLOP_PROTO_MODEL_NODE_FILES_H
@@ -21,8 +21,14 @@ struct node_nat node_endpoint_load(const char *dir);
 struct probe_result {
     enum { PROBES_UNKNOWN, PROBES_OK, PROBES_FAILED } state;
     char text[NODE_PATH_TEXT_MAX], remedy[NODE_PATH_TEXT_MAX]; /* of one failed path */
+    bool unencrypted; /* with PROBES_OK: this node or one of its peers has no WireGuard */
 };
 must_use int probe_result_save(const struct paths *p, const struct probe_result *result);
 void probe_result_load(const struct paths *p, struct probe_result *ret);
+
+/* RUN/apparmor-error says why the agent could not load the default AppArmor profile. An empty REASON deletes it. */
+must_use int apparmor_error_save(const struct paths *p, const char *reason);
+/* Empty if there is no error. */
+void apparmor_error_load(const struct paths *p, char ret[static ERR_TEXT_MAX]);
 
 #endif

@@ -6,8 +6,8 @@
 
 #include "manifest.pb-c.h"
 
-/* The fields of a group change together. All groups but the last two wait until their release is accepted
- * (scheduler/state/release/interim.c). */
+/* The fields of a group change together. scheduler/state/release/interim.c decides which groups wait until their
+ * release is accepted; UNHASHED_OTHER never does. */
 enum unhashed_group {
     UNHASHED_COUNT = 1 << 0,
     UNHASHED_ROUTING = 1 << 1,

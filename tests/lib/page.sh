@@ -47,6 +47,7 @@ page_type() {
 # page_says MACHINE COMMAND CODE PATTERN
 page_says() {
     "${page_shell:-page_type}" "$1" "$2"
+    sed -i '/^orlop: warning: .* has no WireGuard/d' "$test_dir/page.out" # pages assume a distribution's kernel
     [ "$page_code" = "$3" ] && [[ -z $4 || $(squeeze <"$test_dir/page.out")$'\n' =~ ^$4 ]]
 }
 

@@ -10,6 +10,7 @@
 #include "cli/client/token_create.h"
 #include "cli/core/args.h"
 #include "cli/operations/hosts/membership.h"
+#include "cli/output/render.h"
 #include "node_setup.h"
 
 #define NEW_CONTEXT "cluster"
@@ -91,17 +92,33 @@ static int check_microvm_host(const struct host *h) {
         host_label(h));
 }
 
+/* A link is encrypted only if both ends have WireGuard. host.sh discards the same warning of `join`. */
+static void warn_of_unencrypted_traffic(const Orlop__NodeListAnswer *nodes,
+                                        const Orlop__NodeInfo *added) {
+    if (nodes->n_nodes < 2) return;
+    const Orlop__NodeInfo *without = added->inventory->wireguard_key.len ? NULL : added;
+    for (size_t i = 0; !without && i < nodes->n_nodes; i++) {
+        const Orlop__NodeInfo *n = nodes->nodes[i];
+        if (n->connected && n->inventory && !n->inventory->wireguard_key.len) without = n;
+    }
+    if (without)
+        render_message("orlop: warning: container traffic to and from node %s is not encrypted, "
+                       "because its kernel has no WireGuard",
+                       without->name);
+}
+
 /* A distribution may lack a package, or have too old a version. */
 static int warn_of_missing_node_features(struct client *c, const struct add *add) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     const char *name = add->host.identity.name;
     const Orlop__NodeListAnswer *nodes;
     node_programs_warn_missing(c, name, "");
-    if (!add->microvm) return 0;
-    node_programs_warn_missing(c, name, PROGRAMS_FOR_MICROVMS);
+    if (add->microvm) node_programs_warn_missing(c, name, PROGRAMS_FOR_MICROVMS);
     int r = membership_fetch_nodes(c, &a, &nodes);
     const Orlop__NodeInfo *n = r ? NULL : membership_find(nodes, name);
-    if (!n || !n->inventory || *n->inventory->microvms) return r;
+    if (!n || !n->inventory) return r;
+    warn_of_unencrypted_traffic(nodes, n);
+    if (!add->microvm || *n->inventory->microvms) return 0;
     str_make_printable(n->inventory->no_microvms, "");
     fprintf(stderr, "orlop: warning: node %s cannot run micro-VMs: %s\n", name,
             n->inventory->no_microvms);

@@ -26,7 +26,7 @@ case_down_keeps_the_data() {
     up_with "$both"
     put /data/word precious
     put /named/word old
-    expect_output 0 "kept as snapshot $app-removed-" o down
+    expect_output 0 "kept as snapshot $app-removed-.*images may be pruned" o down
     up_with "$both"
     expect "a new anonymous volume" nothing "$(get /data/word)"
     put /named/word new

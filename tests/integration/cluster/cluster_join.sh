@@ -57,6 +57,13 @@ on 3 hostname m2 # taken
 on 3 orlop join "$(address 1)" --token "$token" >out 2>err || fail "join of a machine that was alone: $(cat err)"
 expect_match "why it has another name" "the name m2 is taken" "$(cat err)"
 expect "its name" "This machine joined the cluster as node m2-2." "$(cat out)"
+out=$(<err)
+if ip link add wg-there type wireguard 2>/dev/null; then
+    ip link del wg-there
+    [[ $out != *WireGuard* ]] || fail "a warning although the kernel has WireGuard: $out"
+else
+    expect_match "the warning" "between m2-2 and another node is not encrypted" "$out"
+fi
 wait_until 60 ups 3 || fail "the second node does not come: $(on 1 orlop node ls)"
 
 # Managers are the machines of schedulers, and no key is left that somebody could add to.

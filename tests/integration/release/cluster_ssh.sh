@@ -45,6 +45,7 @@ cut_connections_of $!
 wait $!
 expect_code 0 laptop orlop node add root@192.0.2.2
 expect_code 0 laptop orlop node add ssh://ann@192.0.2.3:22
+ip link add wg-there type wireguard 2>/dev/null || expect_match "the warning" "is not encrypted" "$out"
 wait_until 60 cluster_is 3 3 || fail "$(laptop orlop node ls)"
 agent=$(as 1 holder agent)
 expect_code 0 laptop orlop node add --release none ann@192.0.2.1

@@ -10,9 +10,33 @@ name: a
 services:
   confined: {image: busybox, command: ["sleep", "inf"], init: true, security_opt: ["apparmor=orlop-test"]}
 YAML
+# A mock of AppArmor, in the test's mount namespace, whose parser fails until the file `fixed` exists.
+check_doctor_reports_a_failed_load() {
+    [ -d /sys/kernel/security ] || return 0 # a kernel without securityfs has no mount point
+    mount -t tmpfs none /sys/kernel/security || fail "mount the mock"
+    mkdir /sys/kernel/security/apparmor bin
+    : >/sys/kernel/security/apparmor/profiles
+    printf '#!/bin/sh\ncat >/dev/null\n[ -e %s/fixed ] || ! echo "syntax error"\n' "$test_dir" >bin/apparmor_parser
+    chmod +x bin/apparmor_parser
+    echo 'services: {once: {image: busybox}}' >once.yaml
+    restart_and_diagnose() {
+        expect_code 0 orlop dev --stop
+        PATH=$test_dir/bin:$PATH expect_code 0 orlop dev --detach
+        expect_code 0 orlop -p once -f once.yaml run -T --rm once true </dev/null
+        out=$(orlop doctor)
+    }
+    restart_and_diagnose
+    expect_match "doctor" "note +apparmor .*did not load .apparmor_parser: syntax error" "$out"
+    touch fixed
+    restart_and_diagnose
+    [[ $out = *kernel* && $out != *"did not load"* ]] || fail "doctor after the fix: $out"
+    umount /sys/kernel/security
+}
 if [ "$(cat /sys/module/apparmor/parameters/enabled 2>/dev/null)" != Y ]; then
     expect_code 6 orlop up
     expect_match "a node without AppArmor" "this node has no AppArmor" "$out"
+    expect_code 0 orlop down
+    check_doctor_reports_a_failed_load
     node_stop
     exit
 fi

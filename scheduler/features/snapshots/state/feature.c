@@ -83,10 +83,10 @@ static void describe_saved_data(const struct state *s, const struct app *a, stru
     const Orlop__Snap *m;
     for (size_t i = 0; (m = snaps_next_of_app(s, a->name, &i));)
         if (snap_is_automatic(m) && m->moment_unix_ms >= a->updated_ms)
-            buf_printf(
-                kept,
-                "%sthe containers' data is kept as snapshot %s (the app's newest %d are kept)",
-                kept->len ? "; " : "", m->name, REMOVED_PER_APP);
+            buf_printf(kept,
+                       "%sthe containers' data is kept as snapshot %s (the app's newest %d are "
+                       "kept; their images may be pruned)",
+                       kept->len ? "; " : "", m->name, REMOVED_PER_APP);
 }
 
 /* `down --rmi` and a full disk must be able to remove the images of removed containers. */
