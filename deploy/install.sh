@@ -40,7 +40,7 @@ system_files='systemd/system/orlop.service systemd/system/orlop-drain.service sy
     systemd/networkd.conf.d/50-orlop.conf NetworkManager/conf.d/50-orlop.conf'
 
 parse_arguments() {
-    prefix='' source='' checksum='' public_key='' remove='' purge='' dependencies='' microvm='' start=1
+    prefix='' source='' checksum='' public_key='' remove='' purge='' dependencies='' microvm='' start=1 unverified_sums=''
     while [ $# -gt 0 ]; do
         case $1 in --prefix | --sha256 | --public-key) [ -n "${2-}" ] || fail 2 "$1 needs a value" ;; esac
         case $1 in
@@ -107,7 +107,7 @@ verify_signature() { # FILE
 fetch_checksums() {
     [ ! -e "$work/sums" ] || return 0
     fetch "${location%"$name"}SHA256SUMS" "$work/raw" || return
-    [ -z "$public_key" ] || verify_signature "$work/raw"
+    if [ -n "$public_key" ]; then verify_signature "$work/raw"; else unverified_sums=1; fi
     { tr -d '*\r\357\273\277' <"$work/raw" && echo; } >"$work/sums"
 }
 
@@ -154,12 +154,21 @@ keep_kernel() {
     done <"$work/kept"
 }
 
+# Running bin/orlop would not be enough: the daemons and their libraries may need a newer glibc than it does.
+check_glibc() {
+    needed=$(release_field glibc) present=$(getconf GNU_LIBC_VERSION 2>/dev/null | sed -n 's/^glibc //p')
+    [ -n "$present" ] || return 0 # musl, or a host without getconf
+    [ "$(printf '%s\n' "$needed" "$present" | sort -t . -k 1,1n -k 2,2n | head -n 1)" = "$needed" ] ||
+        fail 4 "$name needs glibc $needed or later, but this host has $present; nothing was installed. A release built on Debian 12 needs only 2.34"
+}
+
 unpack() {
     mkdir "$new"
     tar -xzof "$work/archive" -C "$new" --strip-components=1 || fail 1 "cannot unpack $name"
     [ -f "$new/share/orlop/release" ] || fail 1 "$name is not an archive of Orlop"
     [ "$(uname -sm)" = "Linux $(release_field machine)" ] ||
         fail 4 "$name is for Linux $(release_field machine), but this host is $(uname -sm)"
+    check_glibc
     output=$("$new/bin/orlop" --help 2>&1) ||
         fail 4 "Orlop does not run here; it needs glibc $(release_field glibc) or later: $(echo "$output" | head -n 1)"
 }
@@ -335,7 +344,13 @@ install_orlop() {
         [ -z "$start" ] || start_node $action
     fi
     echo "$checksum" >"$record.sha256"
+    print_summary
+}
+
+print_summary() {
     echo "Orlop $version is installed in $prefix"
+    [ -z "$unverified_sums" ] || echo "the release's signature was not checked; to check it, pass its builder's SSH key with --public-key FILE"
+    echo "system updates do not reach the libraries that Orlop bundles, such as OpenSSL: upgrade Orlop to update them"
     case :$user_path: in *:"$prefix/bin":*) ;; *) echo "add $prefix/bin to your PATH${SUDO_USER:+, and to secure_path in /etc/sudoers}" ;; esac
 }
 

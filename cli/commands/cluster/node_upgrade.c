@@ -126,6 +126,7 @@ static int upgrade_nodes_in_order(const struct upgrade *u, const struct args *ar
                                    args->n, &targets[i].host);
         if (!r) r = check_target_and_set_order(u, &targets[i]);
     }
+    if (!r) release_files_note_unchecked_signature(&u->release);
     for (enum turn turn = TURN_UNFINISHED; turn < TURN__COUNT; turn++)
         for (size_t i = 0; !r && i < n; i++)
             if (targets[i].turn == turn) r = upgrade_one(u, &targets[i].host);

@@ -12,6 +12,7 @@
 #include "proto/base/buf.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/platform/host_programs.h"
 #include "proto/platform/os.h"
 
 static const char script[] = {
@@ -126,6 +127,8 @@ int host_probe(struct host *h) {
     int r = run_script_over_ssh(h, (const char *[]){"probe", NULL}, NULL, output);
     if (r) return r;
     parse_probe_value(output, "orlop-machine=", machine);
+    parse_probe_value(output, "orlop-glibc=", h->glibc);
+    str_make_printable(h->glibc, "");
     parse_probe_value(output, "orlop-installed=", h->installed);
     parse_probe_value(output, "orlop-kernel=", h->kernel);
     h->packaged = strstr(output, "orlop-package=") != NULL;
@@ -146,9 +149,13 @@ int host_probe(struct host *h) {
 int host_load_release(const struct host *h, const struct release_source *source,
                       struct release_files *ret) {
     struct err err = {0};
-    return release_files_load(source, h->arch, h->microvm, ret, &err) < 0
-               ? cli_fail(EXIT_FAILED, "%s", err.text)
-               : 0;
+    if (release_files_load(source, h->arch, h->microvm, ret, &err) < 0)
+        return cli_fail(EXIT_FAILED, "%s", err.text);
+    if (!*h->glibc || !*ret->glibc || !version_is_older(h->glibc, ret->glibc)) return 0;
+    return cli_fail(EXIT_FAILED,
+                    "%s has glibc %s, but this release needs %s or later; use a release built on "
+                    "Debian 12, which needs only 2.34",
+                    host_label(h), h->glibc, ret->glibc);
 }
 
 int host_install(const struct host *h, const struct release_files *r) {

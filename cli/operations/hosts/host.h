@@ -11,7 +11,8 @@ struct host {
     char url[3 * SSH_PART_MAX];
     /* From host_probe: */
     const char *arch;
-    bool packaged; /* Orlop is in /usr, where the installer does not manage it */
+    char glibc[FILES_HEX]; /* its version; "": unknown */
+    bool packaged;         /* Orlop is in /usr, where the installer does not manage it */
     bool has_systemd;
     bool microvm; /* the installation includes the guest kernel; set it to add the kernel */
     char
@@ -30,6 +31,7 @@ static inline const char *host_label(const struct host *h) {
 void host_print_progress(const struct host *h, const char *fmt, ...) printf_like(2, 3);
 
 must_use int host_probe(struct host *h);
+/* Refuses a release that needs a newer glibc than the host has. */
 must_use int host_load_release(const struct host *h, const struct release_source *source,
                                struct release_files *ret);
 /* Installs the release, and starts or restarts Orlop. */

@@ -16,6 +16,7 @@ has_systemd() { [ -d /run/systemd/system ]; }
 
 step_probe() {
     echo "orlop-machine=$(uname -m)"
+    getconf GNU_LIBC_VERSION 2>/dev/null | sed -n 's/^glibc /orlop-glibc=/p'
     [ ! -e /usr/bin/orlop ] || echo orlop-package=1
     has_systemd || echo orlop-no-systemd=1
     [ -e $restart_pending ] || echo "orlop-installed=$(cat /usr/local/share/orlop/installed.sha256 2>/dev/null)"

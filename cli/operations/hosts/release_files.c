@@ -11,9 +11,15 @@
 #include "cli/core/cli.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/platform/program.h"
 #include "release_signature.h"
 
-enum { SUMS_BYTES = 1 << 20, FILE_BYTES = 512 << 20, NAME_AT = FILES_HEX + 1 };
+enum {
+    SUMS_BYTES = 1 << 20,
+    FILE_BYTES = 512 << 20,
+    NAME_AT = FILES_HEX + 1,
+    TAR_TIMEOUT_MS = 120000
+};
 
 /* The one line of SHA256SUMS, "HEX  NAME" or "HEX *NAME", whose name matches PATTERN. NULL with ERR. */
 static const char *find_checksum_line(const struct strv *lines, const char *pattern,
@@ -40,6 +46,24 @@ static int read_verified(const char *dir, const char *line, struct release_file 
     if (strncasecmp(line, ret->sha256, FILES_HEX - 1) == 0) return 0;
     return err_say(err, -EBADMSG, "wrong checksum: %s does not match SHA256SUMS; download it again",
                    path);
+}
+
+/* Lets `node upgrade` refuse before it has changed any node. The client links no gzip library, so this runs tar. If that
+ * fails, RET stays empty, and the installer still checks each host. */
+static void read_required_glibc(const char *dir, const char *name, struct release_files *ret) {
+    char tar[PROGRAM_PATH_MAX], fields[256];
+    int stem = (int) (strlen(name) - strlen(".tar.gz"));
+    /* GNU tar would take a relative path with a colon for a remote host. */
+    auto_free char *path = need(mem_printf("%s%s/%s", *dir == '/' ? "" : "./", dir, name)),
+                   *member = need(mem_printf("%.*s/share/orlop/release", stem, name));
+    const char *argv[] = {"tar", "-xzOf", path, member, NULL};
+    if (program_in_path(argv[0], tar) < 0 ||
+        program_run(tar, (char *const *) (uintptr_t) argv, "", TAR_TIMEOUT_MS, fields,
+                    sizeof fields) != 0)
+        return;
+
+    const char *line = strstr(fields, "\nglibc="), *value = line ? line + strlen("\nglibc=") : "";
+    snprintf(ret->glibc, sizeof ret->glibc, "%.*s", (int) strspn(value, "0123456789."), value);
 }
 
 int release_files_load(const struct release_source *source, const char *arch, bool with_kernel,
@@ -75,7 +99,16 @@ int release_files_load(const struct release_source *source, const char *arch, bo
     snprintf(ret->version, sizeof ret->version, "%.*s", (int) strspn(version, "0123456789."),
              version);
     r = read_verified(dir, installer, &ret->installer, err);
-    return r < 0 ? r : read_verified(dir, archive, &ret->archive, err);
+    if (r == 0) r = read_verified(dir, archive, &ret->archive, err);
+    if (r == 0) read_required_glibc(dir, archive + NAME_AT, ret);
+    return r;
+}
+
+void release_files_note_unchecked_signature(const struct release_source *source) {
+    if (source->public_key) return;
+    fputs("orlop: the release's signature was not checked; to check it, pass its builder's SSH key "
+          "with --public-key FILE\n",
+          stderr);
 }
 
 void release_files_fini(struct release_files *r) {

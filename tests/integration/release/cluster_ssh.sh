@@ -29,6 +29,15 @@ sign . && sign next
 refused 1 "wrong signature" laptop orlop node add --public-key other.pub ann@192.0.2.1
 refused 1 "contains no SSH public key" laptop orlop node add --public-key builder ann@192.0.2.1
 refused 1 "wrong checksum" laptop orlop node add --public-key builder.pub --release next ann@192.0.2.1
+# Makes getconf on host N report an old glibc, for one command.
+with_old_glibc() { # N COMMAND...
+    local code=0
+    printf '#!/bin/sh\necho glibc 2.9\n' | on "$1" install -D /dev/stdin /usr/local/bin/getconf
+    "${@:2}" || code=$?
+    on "$1" rm /usr/local/bin/getconf
+    return $code
+}
+refused 1 "192.0.2.1 has glibc 2.9, but this release needs 2.[0-9]+ or later" with_old_glibc 1 laptop orlop node add ann@192.0.2.1
 refused 4 "not installed there" laptop orlop context create x --host ssh://ann@192.0.2.1
 refused 4 "same command again" cut_after 500000 laptop orlop node add ann@192.0.2.1
 expect_empty "installed files" on 1 find /usr/local -type f
@@ -36,6 +45,7 @@ expect "contexts" default "$(laptop orlop context ls -q)"
 
 echo "== node add"
 expect_code 0 laptop orlop node add --public-key builder.pub ann@192.0.2.1
+[[ $out != *"not checked"* ]] || fail "a checked signature is reported as unchecked: $out"
 sshd_stop 1
 refused 4 "to start a new one" laptop orlop node add ann@192.0.2.2
 sshd_start 1
@@ -44,7 +54,7 @@ wait_until 120 test -e "$test_dir/2/state/cluster/node.pem" || fail "no certific
 cut_connections_of $!
 wait $!
 expect_code 0 laptop orlop node add root@192.0.2.2
-expect_code 0 laptop orlop node add ssh://ann@192.0.2.3:22
+expect_output 0 "signature was not checked.*--public-key" laptop orlop node add ssh://ann@192.0.2.3:22
 ip link add wg-there type wireguard 2>/dev/null || expect_match "the warning" "is not encrypted" "$out"
 wait_until 60 cluster_is 3 3 || fail "$(laptop orlop node ls)"
 agent=$(as 1 holder agent)
@@ -109,6 +119,7 @@ agents=$(agents) containers=$(containers)
 add_kernel next 2
 refused 1 "wrong signature" laptop orlop node upgrade --public-key builder.pub --release next
 sign next
+refused 1 "has glibc 2.9" with_old_glibc "$(leader)" laptop orlop node upgrade --release next # the leader's turn is last
 on 2 mount -o remount,ro,bind /usr/local
 refused 1 "stopped at node m2" laptop orlop node upgrade --release next m2 m"$(leader)"
 on 2 mount -o remount,rw,bind /usr/local
@@ -134,6 +145,7 @@ echo "== a release in which only the guest kernel is new"
 sed -i /orlop-kernel_/d next/SHA256SUMS && rm next/orlop-kernel_*
 add_kernel next 3
 expect_output 0 "m1 already runs" laptop orlop node upgrade --release next
+expect "notes on the signature" 1 "$(grep -c 'signature was not checked' <<<"$out")"
 expect_kernel 3
 wait_until 60 cluster_is 3 3 || fail "$(laptop orlop node ls)"
 

@@ -1,5 +1,6 @@
 #!/bin/bash
-# install.sh --public-key installs only what that key's owner has signed. The archive is a minimal one, to keep this fast.
+# install.sh --public-key installs only what that key's owner has signed, and only if the host's glibc is new enough.
+# The archive is a minimal one, to keep this fast.
 # cluster_ssh.sh covers `node add` and `node upgrade`.
 # shellcheck disable=SC2154 # variables of tests/lib
 . "$(dirname "$0")/../../lib/node.sh"
@@ -7,7 +8,7 @@ cd "$test_dir" || exit
 archive=release/orlop-client-1.0.0.tar.gz
 for key in builder other; do expect_code 0 ssh-keygen -q -t ed25519 -N '' -C "two words" -f $key; done
 echo '#!/bin/sh' | install -D /dev/stdin tree/bin/orlop
-printf 'machine=%s\nversion=1.0.0\n' "$(uname -m)" | install -D /dev/stdin tree/share/orlop/release
+printf 'machine=%s\nversion=1.0.0\nglibc=2.17\n' "$(uname -m)" | install -D /dev/stdin tree/share/orlop/release
 
 write_checksums() { (cd release && sha256sum orlop-* >SHA256SUMS); }
 new_release() { # [NAMESPACE]
@@ -26,7 +27,27 @@ case_valid_signature() {
     expect_code 0 prefix/bin/orlop
     cut -d ' ' -f 1,2 other.pub builder.pub | sed 's/$/\r/' >both.pub
     expect_output 0 "signature is valid" installer --public-key both.pub $archive
+    expect_absent "with a key" "not checked" installer --public-key builder.pub $archive
+}
+
+case_notes_without_a_key() {
+    new_release
     expect_absent "without a key" "signature is valid" installer $archive
+    expect_output 0 "signature was not checked.*--public-key FILE" installer $archive
+    expect "notes on bundled libraries" 1 "$(grep -c 'upgrade Orlop to update them' <<<"$out")"
+}
+
+case_glibc() {
+    local present needed
+    present=$(getconf GNU_LIBC_VERSION | cut -d ' ' -f 2)
+    for needed in 2.100 3.0 2.9 "$present"; do
+        sed -i "/^glibc=/d; \$a glibc=$needed" tree/share/orlop/release
+        new_release
+        case $needed in
+        2.100 | 3.0) refuses 4 "needs glibc $needed or later, but this host has $present" builder.pub ;;
+        *) expect_code 0 installer $archive ;;
+        esac
+    done
 }
 
 case_wrong_key() {
