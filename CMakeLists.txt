@@ -1,7 +1,10 @@
 cmake_minimum_required(VERSION 3.25)
 project(orlop VERSION 0.6.0 LANGUAGES C DESCRIPTION "Compose files on one machine or a cluster")
 
-option(ORLOP_CLIENT_ONLY "Build only the client: no daemons, node commands or tests" OFF)
+option(ORLOP_CLIENT_ONLY "Build only the client: no daemons, node commands or tests" ${APPLE})
+if(APPLE AND NOT ORLOP_CLIENT_ONLY)
+  message(FATAL_ERROR "Nodes need Linux. On macOS, configure with -DORLOP_CLIENT_ONLY=ON")
+endif()
 
 include(GNUInstallDirs)
 list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/deploy/cmake)

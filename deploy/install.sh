@@ -397,5 +397,6 @@ remove_orlop() {
 
 # Nothing runs before this point, so a truncated download of the script does no harm.
 parse_arguments "$@"
+[ "$(uname -s)" = Linux ] || fail 4 "this installer is for Linux; for macOS, see \"Install the client\" in the manual"
 for program in tar gzip sha256sum flock find xargs; do has $program || fail 4 "$program is missing: install it first"; done
 if [ -n "$remove" ]; then remove_orlop; else install_orlop; fi

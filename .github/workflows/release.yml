@@ -13,7 +13,28 @@ jobs:
   test:
     uses: ./.github/workflows/tests.yml
 
+  # The client has never run on a Mac. If this job fails, the release goes ahead without its archive.
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 30
+    continue-on-error: true
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: grep -v '^#' deploy/packages/homebrew | xargs brew install
+      - run: deploy/package-macos build/dist
+      - name: Run the client from its archive
+        run: |
+          tar -xzf build/dist/*.tar.gz -C "$RUNNER_TEMP" --strip-components=1
+          tests/release/client_runs.sh "$RUNNER_TEMP/bin/orlop"
+      - uses: actions/upload-artifact@v6
+        with:
+          name: macos
+          path: build/dist
+
   build:
+    needs: macos
     runs-on: ubuntu-24.04
     timeout-minutes: 180
     container: debian:12
@@ -28,6 +49,13 @@ jobs:
         run: grep -F "project(orlop VERSION ${GITHUB_REF_NAME#v} " CMakeLists.txt
       - run: deploy/install-packages build package release kernel npm
       - run: deploy/release --sources build/dist
+      - uses: actions/download-artifact@v7
+        with:
+          pattern: macos # unlike a name, a pattern may match nothing
+          merge-multiple: true
+          path: build/dist
+      - name: Add the macOS client to the checksums
+        run: cd build/dist && sha256sum install.sh orlop* >SHA256SUMS
       - uses: actions/upload-artifact@v6
         with:
           name: release
@@ -88,4 +116,5 @@ jobs:
           GH_REPO: ${{ github.repository }}
         run: |
           rm release.pub # a key that comes with the files proves nothing
-          gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes "See CHANGELOG.md." ./*
+          glibc=$(sed -n 's/^glibc-amd64 //p' BUILDINFO)
+          gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes "See CHANGELOG.md. On Linux, it needs glibc $glibc or later." ./*

@@ -1,4 +1,4 @@
-# Everything comes from Debian packages (deploy/packages/build).
+# Everything comes from Debian packages (deploy/packages/build), or on macOS from Homebrew (deploy/packages/homebrew).
 find_package(PkgConfig REQUIRED)
 find_package(nng CONFIG REQUIRED)
 set(libraries libuv libprotobuf-c yaml-0.1 jansson libcrypto libssl)
@@ -11,6 +11,9 @@ endif()
 foreach(lib IN LISTS libraries)
   string(MAKE_C_IDENTIFIER ${lib} id)
   pkg_check_modules(${id} REQUIRED IMPORTED_TARGET ${lib})
+  if(APPLE) # Homebrew's headers are not on the compiler's default path, and some targets use headers of a library that they do not link
+    target_include_directories(orlop_generated_options SYSTEM INTERFACE ${${id}_INCLUDE_DIRS})
+  endif()
 endforeach()
 # The shared libarchive needs glibc 2.36, libxml2 and ICU (33 MB), all for formats that Orlop does not read. Tests keep it,
 # because they also write archives.

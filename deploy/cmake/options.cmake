@@ -32,7 +32,9 @@ set(CMAKE_C_FLAGS_DEBUG "-O0 -g")
 if(CMAKE_C_COMPILER_AR)
   set(CMAKE_AR ${CMAKE_C_COMPILER_AR}) # plain ar loads the plugin of each LLVM that is installed, which takes most of its time
 endif()
-set(CMAKE_C_ARCHIVE_FINISH "") # ar has made the index; ranlib would read and write it all again
+if(NOT APPLE)
+  set(CMAKE_C_ARCHIVE_FINISH "") # ar has made the index; ranlib would read and write it all again
+endif()
 
 # A build has 200 programs, nearly all of them tests. GNU's gold links one in less than half the time, where it is installed.
 include(CheckLinkerFlag)
@@ -45,8 +47,13 @@ set(quick_link $<AND:$<BOOL:${ORLOP_GOLD}>,$<BOOL:$<TARGET_PROPERTY:ORLOP_TEST>>
 add_library(orlop_generated_options INTERFACE)
 target_compile_definitions(orlop_generated_options INTERFACE _GNU_SOURCE)
 target_compile_options(orlop_generated_options INTERFACE -fno-common -fstack-protector-strong
-  -fstack-clash-protection)
-if(ORLOP_SANITIZE STREQUAL "")
+  $<$<NOT:$<PLATFORM_ID:Darwin>>:-fstack-clash-protection>)
+if(APPLE) # its compiler and linker harden by default
+  set(darwin ${PROJECT_SOURCE_DIR}/proto/platform/darwin)
+  target_include_directories(orlop_generated_options INTERFACE ${darwin} ${PROJECT_SOURCE_DIR})
+  target_compile_options(orlop_generated_options INTERFACE "SHELL:-include \"${darwin}/compat.h\"")
+  target_link_options(orlop_generated_options INTERFACE -Wl,-dead_strip)
+elseif(ORLOP_SANITIZE STREQUAL "")
   target_compile_options(orlop_generated_options INTERFACE
     $<$<STREQUAL:${CMAKE_SYSTEM_PROCESSOR},x86_64>:-fcf-protection=full>
     $<$<STREQUAL:${CMAKE_SYSTEM_PROCESSOR},aarch64>:-mbranch-protection=standard>
@@ -104,7 +111,7 @@ target_compile_options(orlop_options INTERFACE
   -Wframe-larger-than=16384
   $<$<C_COMPILER_ID:GNU>:-Wlogical-op> $<$<C_COMPILER_ID:GNU>:-Wduplicated-cond>
   $<$<C_COMPILER_ID:GNU>:-Wduplicated-branches>
-  $<$<C_COMPILER_ID:Clang>:-Wno-cast-qual> # GCC exempts macros of system headers: protobuf-c's __INIT
+  $<$<C_COMPILER_ID:Clang,AppleClang>:-Wno-cast-qual> # GCC exempts macros of system headers: protobuf-c's __INIT
   $<$<BOOL:${ORLOP_WERROR}>:-Werror>)
 # GCC's flow analysis gives false positives once sanitizers have rewritten the code, and frames have their red zones.
 if(NOT ORLOP_SANITIZE STREQUAL "")

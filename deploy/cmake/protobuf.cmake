@@ -1,5 +1,5 @@
 # orlop_protobuf(TARGET FILE.proto...): a static library of what protoc-c makes of them.
-find_program(PROTOC_C protoc-c REQUIRED)
+find_program(PROTOC_C NAMES protoc-c protoc REQUIRED) # protobuf-c 1.5.1 deprecates protoc-c in favour of a plugin for protoc
 function(orlop_protobuf target)
   set(sources)
   set(out ${PROJECT_BINARY_DIR}/generated/proto)

@@ -1,5 +1,10 @@
 # Leaf library: libc only, and libuv for the programs that use timer.h.
 file(GLOB sources CONFIGURE_DEPENDS *.c ../platform/*.c)
+if(APPLE)
+  list(FILTER sources EXCLUDE REGEX "/([a-z]*_linux|fd_pass|host_subnets_scan|sys)\\.c$")
+  file(GLOB darwin CONFIGURE_DEPENDS ../platform/darwin/*.c)
+  list(APPEND sources ${darwin})
+endif()
 add_library(orlop_base STATIC ${sources})
 target_include_directories(orlop_base PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(orlop_base PUBLIC orlop_options)

@@ -17,6 +17,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/codec/sanitize.h"
+#include "proto/platform/wire_errno.h"
 
 enum { TABLE_MIN = 16, CREDIT_STEP = BUS_WINDOW / 4, ERRNO_MAX = 4095 };
 
@@ -238,7 +239,7 @@ void bus_end(struct bus_stream *s) {
 void stream__refuse(struct bus_conn *c, uint64_t id, int code, const char *text) {
     struct frame f = {.kind = ORLOP__ENVELOPE__KIND__ERROR,
                       .stream = id,
-                      .error = code < 0 ? -code : code,
+                      .error = errno_to_wire(code < 0 ? -code : code),
                       .text = text,
                       .text_len = strlen(text)};
     conn__put_control(c, &f);
@@ -451,7 +452,7 @@ static void copy_text(char out[static ERR_TEXT_MAX], const struct frame *f) {
 static void on_error(struct bus_stream *s, const struct frame *f) {
     char text[ERR_TEXT_MAX];
     copy_text(text, f);
-    int code = f->error > 0 && f->error <= ERRNO_MAX ? -f->error : -EREMOTEIO;
+    int code = f->error > 0 && f->error <= ERRNO_MAX ? -errno_from_wire(f->error) : -EREMOTEIO;
     stream__finish(s, code, text);
 }
 

@@ -15,8 +15,12 @@
 
 /* A flag for open(2): the descriptor only identifies the file. It needs no read permission and activates no device. */
 #define OS_OPEN_HANDLE O_PATH
-/* A printf format for a path that leads to an open descriptor. */
+/* A printf format for a path that leads to an open descriptor. On macOS, opening it shares the descriptor's offset. */
+#ifdef __APPLE__
+#define OS_FD_PATH "/dev/fd/%d"
+#else
 #define OS_FD_PATH "/proc/self/fd/%d"
+#endif
 
 /* Opens the file of FD again, with its own offset and FLAGS, whatever its name is by now. */
 must_use int os_reopen(int fd, int flags);

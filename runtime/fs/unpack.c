@@ -201,9 +201,9 @@ static uint32_t container_to_host_id(const struct unpacker *u, uint32_t id) {
 }
 
 /* A container must not be able to give a user of the host a setuid file. */
-static uint32_t permitted_member_mode(const struct unpacker *u) {
+static mode_t permitted_member_mode(const struct unpacker *u) {
     bool all = u->how->owners || u->m.type == '5' || (u->how->root >= 0 && !u->how->first_id);
-    return u->m.mode & (all ? 07777 : 01777);
+    return (mode_t) (u->m.mode & (all ? 07777 : 01777));
 }
 
 static int set_file_attributes(struct unpacker *u, int fd) {

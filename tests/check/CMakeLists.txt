@@ -43,7 +43,7 @@ set_tests_properties(check/compose_schema check/compose_cli check/figures check/
 if(ORLOP_SANITIZE STREQUAL "" AND CMAKE_BUILD_TYPE STREQUAL "Release")
   orlop_check(tiers ${PROJECT_BINARY_DIR})
   orlop_check(licenses ${PROJECT_BINARY_DIR})
-  orlop_check(macos ${PROJECT_BINARY_DIR})
+  orlop_check(macos)
   orlop_check(package)
   set_tests_properties(check/package PROPERTIES ENVIRONMENT "ORLOP_BUILD=${PROJECT_BINARY_DIR}")
   add_test(NAME check/arm64 COMMAND ${PROJECT_SOURCE_DIR}/tests/arm64 ${PROJECT_BINARY_DIR})

@@ -16,3 +16,4 @@ PKG_CONFIG_LIBDIR=$work/pkgconfig cmake -G Ninja -S . -B "$work/build" -DORLOP_C
 cmake --build "$work/build" -- --quiet
 cmake --install "$work/build" --prefix "$work/usr"
 tests/check/client.sh "$work/usr/bin/orlop"
+tests/release/client_runs.sh "$work/usr/bin/orlop"

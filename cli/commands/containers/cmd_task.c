@@ -70,12 +70,12 @@ static int inspect_one(void *ctx, struct client *c, char *name, struct arena *a)
                              docker_container(answer, &(struct docker_related){0}));
 }
 
-static int task_inspect(struct cli *cli, int argc, char **argv) {
+static int inspect_task(struct cli *cli, int argc, char **argv) {
     return inspect_run(cli, &inspect_usage, inspect_one, argc, argv);
 }
 
 static const struct cli_command verbs[] = {
-    {"ls", "list the tasks", task_ls}, {"inspect", "show task details", task_inspect}, {0}};
+    {"ls", "list the tasks", task_ls}, {"inspect", "show task details", inspect_task}, {0}};
 
 int cmd_task(struct cli *cli, int argc, char **argv) {
     return cli_group(cli, argc, argv, verbs);

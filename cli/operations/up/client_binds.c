@@ -201,6 +201,7 @@ static int upload_bind_as_image(const struct app_images *how, const Orlop__App *
                         source, err.text);
     if (*m->image_digest || how->dry_run) return 0;
     if (!how->quiet && !m->of_checkout) render_message("%s: sending a read-only copy", source);
+    (void) lseek(tar, 0, SEEK_SET); /* cannot fail for a regular file */
     auto_free char *path = need(mem_printf(OS_FD_PATH, tar));
     m->image_digest = need(arena_alloc(a, IMPORT_DIGEST_MAX));
     return image_import_built_result(how->client, path, m->source, m->image_digest, NULL);

@@ -13,6 +13,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "proto/platform/wire_errno.h"
+
 #define st_atim st_atimespec
 #define st_ctim st_ctimespec
 #define st_mtim st_mtimespec
@@ -22,13 +24,16 @@
 #define fdatasync(fd) fcntl(fd, F_FULLFSYNC)
 
 enum {
-    ENOPKG = 200,
-    EREMOTEIO = 121,
-    EMEDIUMTYPE = 124,
-    ENOKEY = 126,
-    EKEYEXPIRED = 127,
-    EKEYREVOKED = 128
+    ENOPKG = DARWIN_LINUX_ERRNO_BASE + 65,
+    EREMOTEIO = DARWIN_LINUX_ERRNO_BASE + 121,
+    EMEDIUMTYPE = DARWIN_LINUX_ERRNO_BASE + 124,
+    ENOKEY = DARWIN_LINUX_ERRNO_BASE + 126,
+    EKEYEXPIRED = DARWIN_LINUX_ERRNO_BASE + 127,
+    EKEYREVOKED = DARWIN_LINUX_ERRNO_BASE + 128
 };
+/* Orlop uses both names for one error, as Linux does. */
+#undef EOPNOTSUPP
+#define EOPNOTSUPP ENOTSUP
 
 /* Names in Orlop that collide with obsolete declarations of macOS. */
 #define encrypt orlop_encrypt
@@ -45,6 +50,14 @@ int darwin_socket(int domain, int type, int protocol);
 int darwin_socketpair(int domain, int type, int protocol, int fds[2]);
 
 extern char **environ;
+
+/* Renamed, because newer SDKs declare some of these, but older systems lack them. */
+#define accept4 darwin_accept4
+#define pipe2 darwin_pipe2
+#define strverscmp darwin_strverscmp
+#define strchrnul darwin_strchrnul
+#define explicit_bzero darwin_explicit_bzero
+#define memrchr darwin_memrchr
 int accept4(int listener, struct sockaddr *address, socklen_t *size, int flags);
 int pipe2(int fds[2], int flags);
 int strverscmp(const char *a, const char *b);

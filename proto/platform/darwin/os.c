@@ -13,7 +13,6 @@
 #include "proto/base/host_subnets.h"
 #include "proto/base/port.h"
 #include "proto/base/str.h"
-#include "proto/platform/dirwatch.h"
 #include "proto/platform/program.h"
 #include "proto/platform/sys.h"
 
@@ -166,7 +165,7 @@ const char *port_error_text(int code) {
     return code >= 0 && code < sys_nerr ? sys_errlist[code] : NULL;
 }
 
-/* --- unsupported: allocator hints, `watch`, and what only nodes need --- */
+/* --- unsupported: allocator hints, and what only nodes need --- */
 
 #pragma clang diagnostic ignored "-Wunused-parameter"
 
@@ -174,18 +173,6 @@ void port_use_single_malloc_arena(void) {
 }
 
 void port_set_malloc_thresholds(int mapped, int trimmed) {
-}
-
-int dirwatch_open(void) {
-    return -ENOTSUP;
-}
-
-int dirwatch_add(int fd, const char *dir) {
-    return -ENOTSUP;
-}
-
-int dirwatch_read(int fd, int (*each)(void *ctx, const struct dirwatch_event *e), void *ctx) {
-    return -ENOTSUP;
 }
 
 int sys_open_in_root(int root, const char *path, uint64_t flags, uint64_t mode) {

@@ -41,7 +41,7 @@ case_glibc() {
     local present needed
     present=$(getconf GNU_LIBC_VERSION | cut -d ' ' -f 2)
     for needed in 2.100 3.0 2.9 "$present"; do
-        sed -i "/^glibc=/d; \$a glibc=$needed" tree/share/orlop/release
+        sed -i "s/^glibc=.*/glibc=$needed/" tree/share/orlop/release
         new_release
         case $needed in
         2.100 | 3.0) refuses 4 "needs glibc $needed or later, but this host has $present" builder.pub ;;
