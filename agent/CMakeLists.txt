@@ -25,7 +25,7 @@ target_link_libraries(orlop_agent_streams PUBLIC orlop_options orlop_base orlop_
 
 # Logs on their way to syslog and journald.
 add_library(orlop_agent_forward STATIC logs/counted_reader.c logs/cursor.c logs/forward.c logs/message.c logs/socket.c
-  logs/syslog_forward.c logs/syslog_sender.c logs/tls.c)
+  logs/syslog_forward.c logs/syslog_loss.c logs/syslog_sender.c logs/tls.c)
 target_link_libraries(orlop_agent_forward PUBLIC orlop_agent_streams orlop_logfile orlop_proto PkgConfig::libuv
   PRIVATE PkgConfig::libssl PkgConfig::libcrypto)
 

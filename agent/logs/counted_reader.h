@@ -11,7 +11,7 @@
 
 struct log_drops {
     uint64_t lines;
-    bool more; /* further lines were deleted before they were counted */
+    bool more; /* further lines may have been lost uncounted */
 };
 
 struct counted_reader;

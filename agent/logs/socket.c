@@ -11,12 +11,14 @@
 #include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "proto/base/clock.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 
@@ -185,6 +187,19 @@ int64_t log_socket_unacked(const struct log_socket *s) {
 }
 
 /* ---- end ---- */
+
+bool log_socket_finish(struct log_socket *s, int timeout_ms) {
+    const int64_t deadline_ms = clock_mono_ms() + timeout_ms;
+    char ignored[512];
+    if (shutdown(s->fd, SHUT_WR) < 0) return false;
+    for (int64_t left_ms; (left_ms = deadline_ms - clock_mono_ms()) > 0;) {
+        (void) poll(&(struct pollfd){.fd = s->fd, .events = POLLIN}, 1, (int) left_ms);
+        const ssize_t n = recv(s->fd, ignored, sizeof ignored, MSG_DONTWAIT);
+        if (n == 0) return true;
+        if (n < 0 && errno != EAGAIN && errno != EINTR) return false;
+    }
+    return false;
+}
 
 static void on_closed(uv_handle_t *h) {
     struct log_socket *s = container_of((uv_poll_t *) h, struct log_socket, poll);

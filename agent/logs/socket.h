@@ -30,6 +30,9 @@ bool log_socket_is_stream(const struct log_socket *s); /* from the first writabl
 must_use int64_t log_socket_send(struct log_socket *s, const void *data, size_t len);
 /* Returns an upper bound of the unacknowledged bytes, or a negative errno if the connection failed. */
 must_use int64_t log_socket_unacked(const struct log_socket *s);
+/* Ends the stream, and blocks for up to TIMEOUT_MS. True: the server has closed its side too, without the reset that
+ * unread data causes. */
+must_use bool log_socket_finish(struct log_socket *s, int timeout_ms);
 void log_socket_close(struct log_socket *s); /* no callback comes any more; NULL allowed */
 
 #endif

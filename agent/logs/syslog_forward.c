@@ -10,6 +10,7 @@
 #include "agent/logs/forward.h"
 #include "agent/logs/logwatch.h"
 #include "agent/logs/message.h"
+#include "agent/logs/syslog_loss.h"
 #include "agent/logs/syslog_sender.h"
 #include "proto/base/log.h"
 #include "proto/base/map.h"
@@ -68,6 +69,8 @@ struct syslog_forward {
 
     uint64_t sent_lines;
     struct log_drops drops;
+    size_t orphaned_batches; /* queued, and their log is deleted */
+    struct syslog_loss_marker marker;
     Orlop__SyslogReport report;
 };
 
@@ -93,6 +96,14 @@ static void save_cursor(struct source *s) {
     if (r < 0 && r != -ENOENT)
         log_warn("syslog.cursor", "task=%s err=\"%s\" next=\"the next agent sends lines again\"",
                  s->origin.task, err_text(r));
+}
+
+/* Records whether the next agent must report a possible loss. During an outage, that includes the losses so far,
+ * because its counters start at zero. MAY_BE_UNREAD: the server may not have read all delivered lines. */
+static void update_loss_marker(struct syslog_forward *f, bool may_be_unread) {
+    const bool has_lost = f->drops.lines || f->drops.more;
+    const bool lost_in_outage = has_lost && !syslog_sender_is_sending(f->sender);
+    syslog_loss_marker_set(&f->marker, may_be_unread || f->orphaned_batches || lost_in_outage);
 }
 
 static void close_reader(struct source *s) {
@@ -179,6 +190,8 @@ static int read_batch(struct source *s, bool live, struct err *err) {
 }
 
 static void remove_source(struct source *s) {
+    s->forward->orphaned_batches += s->queued_batches;
+    update_loss_marker(s->forward, syslog_sender_has_unproven(s->forward->sender));
     map_del(&s->forward->sources, s->origin.task);
     free_source(s, true);
 }
@@ -238,7 +251,11 @@ static void on_delivered(void *ctx, const struct syslog_receipt *receipt) {
     struct syslog_forward *f = ctx;
     struct source *s = receipt->owner;
     f->sent_lines += receipt->lines;
-    if (!s) return;
+    update_loss_marker(f, true); /* before the cursor passes these lines */
+    if (!s) {
+        f->orphaned_batches--;
+        return;
+    }
     s->delivered = receipt->end;
     s->cursor_is_stale = true;
     s->queued_batches--;
@@ -257,8 +274,14 @@ static void on_queue_has_room(void *ctx) {
     uv_idle_start(&f->idle, on_idle);
 }
 
-static const struct syslog_sender_ops sender_ops = {.delivered = on_delivered,
-                                                    .has_room = on_queue_has_room};
+static void on_disconnected(void *ctx, bool may_have_lost) {
+    struct syslog_forward *f = ctx;
+    f->drops.more |= may_have_lost;
+    update_loss_marker(f, false);
+}
+
+static const struct syslog_sender_ops sender_ops = {
+    .delivered = on_delivered, .has_room = on_queue_has_room, .disconnected = on_disconnected};
 
 /* ---- tasks ---- */
 
@@ -346,6 +369,7 @@ int syslog_forward_new(uv_loop_t *loop, const char *state_dir, const Orlop__Sysl
     f->ops = ops;
     f->ctx = ctx;
     snprintf(f->state_dir, sizeof f->state_dir, "%s", state_dir);
+    f->drops.more = syslog_loss_marker_load(&f->marker, state_dir);
     arena_init(&f->arena, ARENA_BUDGET);
     buf_init(&f->frames, FRAMES_MAX);
     list_init(&f->ready);
@@ -382,11 +406,16 @@ static void on_idle_closed(uv_handle_t *h) {
     mem_free(container_of((uv_idle_t *) h, struct syslog_forward, idle));
 }
 
-void syslog_forward_close(struct syslog_forward *f, bool complete_flushes) {
+void syslog_forward_close(struct syslog_forward *f, bool is_setting_gone) {
     void *source;
     if (!f) return;
+    if (is_setting_gone)
+        syslog_loss_marker_set(&f->marker, false);
+    else if (f->sender)
+        update_loss_marker(f, !syslog_sender_finish(f->sender));
+
     for (size_t i = 0; map_next(&f->sources, &i, NULL, &source);)
-        free_source(source, complete_flushes);
+        free_source(source, is_setting_gone);
     map_fini(&f->sources);
     syslog_sender_free(f->sender);
     logwatch_close(f->watch);

@@ -2,7 +2,7 @@
 /* Forwards the logs of all tasks to the cluster's syslog server, independently of their log drivers (forward.h).
  * It follows the log files, so a slow server blocks neither the container nor the keeper. Tasks take turns in filling
  * the node's queue (syslog_sender.h). The cursor in STATE/tasks/ID/syslog advances on delivery, and the next agent
- * resumes there. Event loop only. */
+ * resumes there. A loss that cannot be counted sets `dropped_more`, also in the next agent (syslog_loss.h). Event loop only. */
 #ifndef ORLOP_AGENT_LOGS_SYSLOG_FORWARD_H
 #define ORLOP_AGENT_LOGS_SYSLOG_FORWARD_H
 
@@ -36,7 +36,8 @@ must_use bool syslog_forward_flush(struct syslog_forward *f, const Orlop__TaskSp
 Orlop__SyslogReport *syslog_forward_report(struct syslog_forward *f);
 bool syslog_forward_is_busy(
     const struct syslog_forward *f); /* lines are pending, and the server is not failing */
-/* Frees F, which may be NULL. COMPLETE_FLUSHES: calls flushed() for the pending flushes first. */
-void syslog_forward_close(struct syslog_forward *f, bool complete_flushes);
+/* Frees F, which may be NULL. IS_SETTING_GONE: calls flushed() for the pending flushes first. Otherwise the agent is
+ * exiting, and this may block for a second. */
+void syslog_forward_close(struct syslog_forward *f, bool is_setting_gone);
 
 #endif

@@ -41,6 +41,7 @@ struct connection {
     int64_t opened_ms, established_ms, progress_ms;
     int64_t acknowledged_bytes;
     bool accepted; /* the server has kept it open for SYSLOG_CONFIRM_MS */
+    bool has_delivered;
 };
 
 struct syslog_sender {
@@ -92,6 +93,15 @@ static void disconnect(struct syslog_sender *s) {
     list_move_all(&s->unsent, &s->acknowledged);
 }
 
+static void end_connection(struct syslog_sender *s, bool server_read_all) {
+    const bool may_have_lost = s->connection.has_delivered && !server_read_all;
+    if (may_have_lost)
+        log_warn("syslog.unconfirmed",
+                 "err=\"the connection did not end cleanly, so the server may have lost lines\"");
+    disconnect(s);
+    s->ops->disconnected(s->ctx, may_have_lost);
+}
+
 /* With TLS 1.3, the client's handshake ends before the server checks its certificate. rsyslog then closes the
  * connection without an alert. */
 static const char *describe_failure(const struct connection *c, const struct err *why) {
@@ -104,7 +114,7 @@ static void on_broken(void *ctx, const struct err *why) {
     struct syslog_sender *s = ctx;
     /* Servers restart, and load balancers close idle connections. Only a failure to reconnect is an error. */
     if (!s->connection.accepted) set_result(s, describe_failure(&s->connection, why));
-    disconnect(s);
+    end_connection(s, s->connection.tls && log_tls_ended_cleanly(s->connection.tls));
     timer_start(&s->timer, s->loop, backoff_nth(s->failures++, RETRY_MIN_MS, RETRY_MAX_MS),
                 connect_to_server, s);
 }
@@ -150,6 +160,7 @@ static void confirm_batches(struct syslog_sender *s, int64_t now_ms) {
         if (now_ms - b->acknowledged_ms < SYSLOG_CONFIRM_MS) break;
         list_del(&b->link);
         s->queued_bytes -= sizeof *b + b->len;
+        s->connection.has_delivered = true;
         s->ops->delivered(s->ctx, &b->receipt);
         mem_free(b);
     }
@@ -159,6 +170,7 @@ static void confirm_batches(struct syslog_sender *s, int64_t now_ms) {
 static int check_connection(struct syslog_sender *s, struct err *err) {
     struct connection *c = &s->connection;
     const int64_t now_ms = clock_mono_ms();
+    if (log_tls_is_closing(c->tls)) return 0; /* the server may discard what it receives now */
     if (!log_tls_is_established(c->tls)) {
         if (now_ms - c->opened_ms < CONNECT_TIMEOUT_MS) return 0;
         return err_say(err, -ETIMEDOUT, "no TLS connection within %d s", CONNECT_TIMEOUT_MS / 1000);
@@ -217,7 +229,7 @@ struct syslog_sender *syslog_sender_new(uv_loop_t *loop, const struct syslog_sen
 }
 
 void syslog_sender_set_server(struct syslog_sender *s, const Orlop__SyslogServer *server) {
-    disconnect(s);
+    if (s->connection.tls) end_connection(s, false);
     SSL_CTX_free(steal_ptr(&s->context));
     s->server = server;
     s->failures = 0;
@@ -257,6 +269,18 @@ bool syslog_sender_is_empty(const struct syslog_sender *s) {
 
 const char *syslog_sender_error(const struct syslog_sender *s) {
     return s->has_result ? s->error : NULL;
+}
+
+bool syslog_sender_has_unproven(const struct syslog_sender *s) {
+    return s->connection.has_delivered;
+}
+
+bool syslog_sender_is_sending(const struct syslog_sender *s) {
+    return s->connection.accepted && !*s->error;
+}
+
+bool syslog_sender_finish(struct syslog_sender *s) {
+    return !s->connection.has_delivered || log_tls_finish(s->connection.tls);
 }
 
 void syslog_sender_free(struct syslog_sender *s) {

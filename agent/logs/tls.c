@@ -12,16 +12,24 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/base/timer.h"
 #include "proto/platform/ca_bundle.h"
 
+enum {
+    SERVER_CLOSE_MS = 5000, /* from the server's close_notify to the end of its stream */
+    FINISH_MS = 1000,       /* short, because the node sends no heartbeats meanwhile */
+};
+
 struct log_tls {
+    uv_loop_t *loop;
     const struct log_tls_ops *ops;
     void *ctx;
     struct log_socket *socket;
     SSL *ssl;
     BIO *input, *output; /* owned by SSL */
     int64_t sent_bytes;  /* taken by the kernel */
-    bool established;
+    bool established, ended_cleanly;
+    struct timer closing; /* active after the server's close_notify */
 };
 
 static int openssl_error(struct err *err, const char *what) {
@@ -126,6 +134,19 @@ static int flush_output(struct log_tls *t, struct err *err) {
     return 0;
 }
 
+static void on_close_timeout(void *ctx) {
+    struct log_tls *t = ctx;
+    struct err err = {0};
+    socket_error(&err, -EPIPE);
+    t->ops->broken(t->ctx, &err);
+}
+
+/* A server sends close_notify even if it has not read everything. Only what follows tells: a FIN, or a reset. */
+static void await_end_of_stream(struct log_tls *t) {
+    if (!timer_active(&t->closing))
+        timer_start(&t->closing, t->loop, SERVER_CLOSE_MS, on_close_timeout, t);
+}
+
 /* Advances the handshake, and then discards the server's data: syslog has no responses. */
 static int process_input(struct log_tls *t, struct err *err) {
     char ignored[512];
@@ -134,8 +155,8 @@ static int process_input(struct log_tls *t, struct err *err) {
     while ((n = SSL_read(t->ssl, ignored, sizeof ignored)) > 0) continue;
     const int reason = SSL_get_error(t->ssl, n);
     t->established |= SSL_is_init_finished(t->ssl) == 1;
-    if (reason == SSL_ERROR_WANT_READ) return 0;
-    if (reason == SSL_ERROR_ZERO_RETURN) return socket_error(err, -EPIPE);
+    if (reason == SSL_ERROR_ZERO_RETURN) await_end_of_stream(t);
+    if (reason == SSL_ERROR_WANT_READ || reason == SSL_ERROR_ZERO_RETURN) return 0;
 
     const long verified = SSL_get_verify_result(t->ssl);
     if (verified == X509_V_OK) return openssl_error(err, "TLS error");
@@ -158,6 +179,7 @@ static void on_writable(void *ctx) {
 static void on_broken(void *ctx, const struct err *why) {
     struct log_tls *t = ctx;
     struct err err = *why;
+    t->ended_cleanly = why->code == -EPIPE && timer_active(&t->closing);
     if (why->code == -EPIPE || why->code == -ECONNRESET) socket_error(&err, why->code);
     t->ops->broken(t->ctx, &err);
 }
@@ -196,6 +218,7 @@ int log_tls_open(uv_loop_t *loop, SSL_CTX *context, const struct logging_address
                  const struct log_tls_ops *ops, void *ctx, struct log_tls **ret, struct err *err) {
     struct log_tls *t = mem_zalloc(sizeof *t);
     if (!t) return err_set(err, -ENOMEM, "cannot connect");
+    t->loop = loop;
     t->ops = ops;
     t->ctx = ctx;
     int r = create_ssl(t, context, to->host)
@@ -213,7 +236,7 @@ bool log_tls_is_established(const struct log_tls *t) {
 }
 
 bool log_tls_is_writable(const struct log_tls *t) {
-    return t->established && BIO_ctrl_pending(t->output) == 0;
+    return t->established && !timer_active(&t->closing) && BIO_ctrl_pending(t->output) == 0;
 }
 
 int64_t log_tls_send(struct log_tls *t, const void *data, size_t len, struct err *err) {
@@ -229,9 +252,27 @@ int64_t log_tls_acknowledged(const struct log_tls *t, struct err *err) {
     return unacked < 0 ? socket_error(err, (int) unacked) : t->sent_bytes - unacked;
 }
 
+bool log_tls_is_closing(const struct log_tls *t) {
+    return timer_active(&t->closing);
+}
+
+bool log_tls_ended_cleanly(const struct log_tls *t) {
+    return t->ended_cleanly;
+}
+
+bool log_tls_finish(struct log_tls *t) {
+    struct err ignored = {0};
+    if (!log_tls_is_writable(t)) return false;
+    t->established = false;
+    const bool sent = SSL_shutdown(t->ssl) >= 0 && flush_output(t, &ignored) == 0 &&
+                      BIO_ctrl_pending(t->output) == 0;
+    return sent && log_socket_finish(t->socket, FINISH_MS);
+}
+
 void log_tls_close(struct log_tls *t) {
     struct err ignored = {0};
     if (!t) return;
+    timer_stop(&t->closing);
     if (t->established && SSL_shutdown(t->ssl) >= 0) (void) flush_output(t, &ignored);
     ERR_clear_error();
     log_socket_close(t->socket);

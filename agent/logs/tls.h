@@ -31,6 +31,13 @@ bool log_tls_is_writable(const struct log_tls *t);
 must_use int64_t log_tls_send(struct log_tls *t, const void *data, size_t len, struct err *err);
 /* Returns the position up to which the server's kernel has acknowledged the stream, or a permanent error. */
 must_use int64_t log_tls_acknowledged(const struct log_tls *t, struct err *err);
+/* True after the server's close_notify; broken() follows. */
+bool log_tls_is_closing(const struct log_tls *t);
+/* Call in broken(). True: the server has sent close_notify, and then closed a socket without unread data. */
+bool log_tls_ended_cleanly(const struct log_tls *t);
+/* Ends the connection from this side, and blocks for up to a second. True: the server has read everything. Only
+ * log_tls_close may follow. */
+must_use bool log_tls_finish(struct log_tls *t);
 void log_tls_close(struct log_tls *t); /* no callback follows; T may be NULL */
 
 #endif

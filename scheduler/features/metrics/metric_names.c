@@ -57,8 +57,8 @@ static const struct exposition_column of_syslog[] = {
      .at = M_SYSLOG_SENT},
     {"orlop_syslog_dropped_lines_total", "counter", "Log lines deleted before they were sent.",
      .at = M_SYSLOG_DROPPED},
-    {"orlop_syslog_dropped_uncounted", "gauge",
-     "1 if further lines were deleted before they were counted.", .at = M_SYSLOG_DROPPED_MORE},
+    {"orlop_syslog_dropped_uncounted", "gauge", "1 if further lines may have been lost uncounted.",
+     .at = M_SYSLOG_DROPPED_MORE},
     {0}};
 
 static const struct exposition_column of_backups[] = {

@@ -196,6 +196,63 @@ case_stopped_server() {
     orlop1 syslog status
 }
 
+restart_forwarding() { # with new counters
+    expect_code 0 orlop1 syslog disable
+    wait_until 60 prints_nothing ss -Htn state established 'dport = :6514 or sport = :6514' || fail "a connection remains"
+    set_server
+}
+counts() { status_of "$1" '"\(.state) \(.sent_lines) \(.dropped_lines) \(.dropped_more)"'; } # NODE
+restart_agent() { # MACHINE SIGNAL
+    local old
+    old=$(as "$1" holder agent)
+    kill "-$2" "$old"
+    wait_until 60 test ! -e "/proc/$old" || fail "the agent does not exit"
+}
+
+# The server's kernel acknowledges a line that the server never reads. m2 has sent nothing, so it has lost nothing.
+case_hung_server_killed() {
+    server_start
+    restart_forwarding
+    write web 'echo read by the server'
+    eventually '^sending 1 0 false$' counts m1
+    server_stop
+    eventually '^failing 1 0 false$' counts m1
+
+    server_start
+    state_is m1 sending
+    kill -STOP "$(cat server.pid)"
+    write web 'echo never read'
+    eventually '^sending 2 0 false$' counts m1
+    kill -KILL "$(cat server.pid)"
+    rm server.pid
+    eventually '^failing 2 0 true$' counts m1
+    eventually '^failing 0 0 false$' counts m2
+    expect_output 0 '^m1 .* 0\+ ' orlop1 syslog status
+}
+
+# An agent that exits finds out whether the server has read its lines.
+case_agent_restarts() {
+    server_start
+    local more
+    for _ in {1..5}; do # on a busy machine, the server can miss the agent's deadline
+        restart_forwarding
+        write worker 'echo read by the server'
+        eventually '^sending 1 0 false$' counts m2
+        restart_agent 2 TERM
+        eventually '^sending 0 0 ' counts m2
+        more=$(status_of m2 .dropped_more)
+        [ "$more" = true ] || break
+    done
+    expect "a possible loss after a clean restart" false "$more"
+
+    kill -STOP "$(cat server.pid)"
+    write worker 'echo not read yet'
+    eventually '^sending 1 0 false$' counts m2
+    restart_agent 2 TERM
+    kill -CONT "$(cat server.pid)"
+    eventually '^sending 0 0 true$' counts m2
+}
+
 # The new agent has only its stored setting and its cursor.
 case_agent_killed_without_scheduler() {
     server_start
@@ -237,10 +294,14 @@ case_removal_during_outage() {
     for part in {10..15}; do write noisy "$(numbers removed "${part}00000" "${part}19999")"; done
     expect_code 0 orlop1 down
     for part in 1 2; do wait_until 60 prints_nothing ls "$test_dir/$part/state/tasks" || fail "tasks remain on m$part"; done
+    eventually '^failing 0 0 false$' counts m2
+    restart_agent 2 KILL # its queue has the last words of worker
+    eventually '^failing 0 0 true$' counts m2
     kill -KILL "$(as 1 holder scheduler)"
     server_start
-    arrives 'shop-worker-1 .* last words$'
-    eventually '^120002$' status_of m1 '.sent_lines + .dropped_lines'
+    arrives 'removed=1000000$'
+    eventually '^120002 false$' status_of m1 '"\(.sent_lines + .dropped_lines) \(.dropped_more)"'
+    eventually '^sending 0 0 true$' counts m2
     expect_code 0 orlop1 syslog disable
     wait_until 60 prints_nothing ss -Htn state established 'sport = :6514' || fail "a connection remains"
 }
