@@ -17,6 +17,7 @@
 #include "scheduler/features/webhooks/state/webhooks.h"
 #include "scheduler/problems/problems.h"
 #include "scheduler/state/previews.h"
+#include "unlogged.h"
 
 #define RECORD_PREFIX "webhook/"
 
@@ -129,14 +130,19 @@ void subscription_add_event(struct subscription *x, const Orlop__Event *e) {
         enqueue(x, e, e->idx);
 }
 
-void subscription_add_gap(struct subscription *x, uint64_t n) {
-    char text[64], id[PAYLOAD_ID_MAX];
+static struct webhook_payload *new_gap_payload(const struct subscription *x, const char *text) {
+    char id[PAYLOAD_ID_MAX];
     Orlop__Event e = ORLOP__EVENT__INIT;
-    snprintf(text, sizeof text, "%" PRIu64 " events were missed", n);
     e.kind = (char *) (uintptr_t) "events.missed";
-    e.text = text;
+    e.text = (char *) (uintptr_t) text;
     e.time_unix_ms = sched_now_ms(x->sched);
-    delivery_add(x->queue, payload_new(&e, payload_id_of(&e, id), x->to->format));
+    return payload_new(&e, payload_id_of(&e, id), x->to->format);
+}
+
+void subscription_add_gap(struct subscription *x, uint64_t n) {
+    char text[64];
+    snprintf(text, sizeof text, "%" PRIu64 " events were missed", n);
+    delivery_add(x->queue, new_gap_payload(x, text));
 }
 
 void subscription_flush(struct subscription *x) {
@@ -219,6 +225,28 @@ static bool resume(struct subscription *x, uint64_t next_event) {
     return true;
 }
 
+static bool wants_earlier_event(const struct subscription *x, uint64_t end) {
+    Orlop__Event e;
+    for (uint64_t at = 0; events_get(x->sched->events, &at, &e) && at < end; at++)
+        if (e.idx && wants_event(x, &e)) return true;
+    return false;
+}
+
+/* Tells the receiver if the previous leader may have had events for it that this one cannot send: those that it had not
+ * replicated, or any at all if it had not recorded the webhook's progress. */
+static void report_takeover_gap(struct subscription *x, bool resumed, uint64_t next_event) {
+    const bool had_other_leader = x->to->created_idx < x->sched->started_idx;
+    if (!had_other_leader) return;
+    const bool progress_is_lost = !resumed && wants_earlier_event(x, next_event);
+    if (!progress_is_lost && !webhook_wants_unlogged_events(x->to)) return;
+
+    struct webhook_payload *l =
+        new_gap_payload(x, "the leader changed or restarted; its last events may have been missed");
+    /* The next leader would report it anyway, so it must not also count it as a missing event. */
+    if (l && !progress_is_lost) l->time_ms = 0;
+    delivery_add(x->queue, l);
+}
+
 struct subscription *subscription_open(struct sched *s, const Orlop__StoredWebhook *to,
                                        uint64_t next_event) {
     struct subscription *x = mem_zalloc(sizeof *x);
@@ -228,7 +256,9 @@ struct subscription *subscription_open(struct sched *s, const Orlop__StoredWebho
     x->incidents = (struct incidents){.changed = on_incident_changed, .ctx = x};
     record_key(to, x->key);
     orlop__webhook_progress__init(&x->queued);
-    if (resume(x, next_event)) return x;
+    const bool resumed = resume(x, next_event);
+    report_takeover_gap(x, resumed, next_event);
+    if (resumed) return x;
 
     x->queued.next_idx = s->state.applied_idx + 1;
     x->queued.next_unix_ms = sched_now_ms(s);

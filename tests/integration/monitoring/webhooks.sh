@@ -138,8 +138,9 @@ expect_code 0 ask -p clock -f clock.yaml up -d
 eventually problem.opened ask -p clock events --no-follow
 expect_code 0 ask -p clock -f clock.yaml stop
 eventually problem.resolved ask -p clock events --no-follow
+add images --kind 'image.*' # the leader may die before it has recorded this one's progress
 machine_kill "$old"
-ids=$(grep -h '^503' nets.got volumes.got | cut -d ' ' -f 2 | uniq)
+ids=$(grep -hE '^503 .* (five|queued) ' nets.got volumes.got | cut -d ' ' -f 2 | uniq)
 : >nets.got
 rm ./*.status
 network six
@@ -147,8 +148,12 @@ eventually ' six ' cat nets.got
 eventually '^204' cat volumes.got
 expect "from the new leader" "network.created five scheduler.leader - network.created six" "$(grep '^204' nets.got | cut -d ' ' -f 4,6 | xargs)"
 expect "the IDs" "$ids" "$(grep -hE '^204 .* (five|queued) ' nets.got volumes.got | cut -d ' ' -f 2)"
+# The old leader may have had unreplicated events only for these two.
+for name in volumes images; do eventually '^204 .* signed events.missed ' cat $name.got; done
+expect "the notice comes once, after the queued events" "volume.created events.missed" "$(grep '^204' volumes.got | cut -d ' ' -f 4 | xargs)"
 eventually 'service.unschedulable' cat team.chat
 eventually 'service.update chat' cat team.chat
+expect_empty "needless notices" grep events.missed nets.got shop.got team.chat
 expect "events that the old leader had delivered" 1 "$(wc -l <shop.got)"
 expect "who sends" "$(address "$(leader $at)")" "$(tail -n 1 nets.got | cut -d ' ' -f 7)"
 expect_empty "forged ones" grep FORGED ./*.got
