@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The node's own series has no values. It marks the steps in which requests were counted, so that an idle route is not a
- * gap. */
+/* The node's own series marks the steps in which requests were counted, so that an idle route is not a gap. Its only
+ * value is the number of the agent's starts. */
 #include "agent/traffic/route_history.h"
 
 #include <errno.h>
@@ -10,11 +10,12 @@
 #include "proto/validate/route.h"
 
 enum { REQUESTS, ERRORS, LATENCY_MS, RESPONSE_BYTES = 32 << 20 };
+enum { AGENT_STARTS };
 
 struct history_query {
     struct metric_query base;
     Orlop__RouteStatsList list;
-    protobuf_c_boolean measured[SERIES_LONG_POINTS];
+    protobuf_c_boolean measured[SERIES_LONG_POINTS], incomplete[SERIES_LONG_POINTS];
 };
 
 static void store_route_counts(void *ctx, struct request_owner owner, const char *route,
@@ -40,11 +41,22 @@ void route_history_start(struct route_history *h, struct core *core, struct mete
     h->started_ms = h->collected_ms = clock_unix_ms();
     h->store = core_require_alloc(
         metric_store_new(core, "routes", NODE_LIMIT_ROUTE_SERIES, route_history_collect, h));
+    const int64_t start[METRIC_VALUES] = {[AGENT_STARTS] = 1};
+    metric_store_add(h->store, (struct metric_key){"", "", ""}, h->started_ms, start);
 }
 
 void route_history_close(struct route_history *h) {
     metric_store_close(h->store);
     h->store = NULL;
+}
+
+/* The agent has counted only part of a step in which it started, or after which a gap begins. */
+static void mark_incomplete_steps(struct history_query *q, const struct metric_sums *of_node) {
+    const size_t n = q->base.window.points;
+    for (size_t i = 0; i < n; i++) {
+        const bool precedes_gap = of_node[i].samples && i + 1 < n && !of_node[i + 1].samples;
+        q->incomplete[i] = of_node[i].values[AGENT_STARTS] > 0 || precedes_gap;
+    }
 }
 
 static void add_route_to_response(void *ctx, struct metric_key key,
@@ -53,7 +65,10 @@ static void add_route_to_response(void *ctx, struct metric_key key,
     struct arena *a = &q->base.arena;
     const size_t n = q->base.window.points;
     for (size_t i = 0; i < n; i++) q->measured[i] |= points[i].samples > 0;
-    if (!*key.app) return;
+    if (!*key.app) {
+        mark_incomplete_steps(q, points);
+        return;
+    }
     q->list.truncated = q->list.n_routes == ROUTE_HISTORIES_MAX;
     if (q->list.truncated) return;
     Orlop__RouteStats *m = arena_alloc(a, sizeof *m);
@@ -88,6 +103,7 @@ void route_history_serve(struct route_history *h, const Orlop__RouteStatsRequest
         arena_alloc(&q->base.arena, ROUTE_HISTORIES_MAX * sizeof *q->list.routes));
     q->list.step_ms = q->base.window.step_ms;
     q->list.step_measured = q->measured;
-    q->list.n_step_measured = q->base.window.points;
+    q->list.step_incomplete = q->incomplete;
+    q->list.n_step_measured = q->list.n_step_incomplete = q->base.window.points;
     metric_store_query(h->store, &q->base, s);
 }

@@ -147,12 +147,19 @@ static void respond_unless_arena_exhausted(struct bus_stream *s, const struct ar
         bus_respond_pb(s, m);
 }
 
+struct step_coverage {
+    protobuf_c_boolean measured[REQUEST_STEPS], incomplete[REQUEST_STEPS];
+};
+
 /* The last hour is only in memory, so the steps before this process began to count are unknown, not idle. */
 static void mark_measured_steps(const struct traffic *t, int64_t now_ms,
-                                protobuf_c_boolean ret[static REQUEST_STEPS]) {
+                                struct step_coverage *ret) {
     const int64_t first_step = now_ms / REQUEST_STEP_MS - (REQUEST_STEPS - 1);
-    for (int i = 0; i < REQUEST_STEPS; i++)
-        ret[i] = t->pipe >= 0 && first_step + i >= t->history.started_ms / REQUEST_STEP_MS;
+    const int64_t start_step = t->history.started_ms / REQUEST_STEP_MS;
+    for (int i = 0; i < REQUEST_STEPS; i++) {
+        ret->measured[i] = t->pipe >= 0 && first_step + i >= start_step;
+        ret->incomplete[i] = t->pipe >= 0 && first_step + i == start_step;
+    }
 }
 
 static void serve_stats(struct traffic *t, struct bus_stream *s, const uint8_t *body, size_t len) {
@@ -169,11 +176,12 @@ static void serve_stats(struct traffic *t, struct bus_stream *s, const uint8_t *
         return;
     }
     Orlop__RouteStatsList m = meters_stats(&t->meters, q->app, q->history ? q->now_unix_ms : 0, &a);
-    protobuf_c_boolean measured[REQUEST_STEPS];
+    struct step_coverage coverage;
     if (q->history) {
-        mark_measured_steps(t, q->now_unix_ms, measured);
-        m.step_measured = measured;
-        m.n_step_measured = REQUEST_STEPS;
+        mark_measured_steps(t, q->now_unix_ms, &coverage);
+        m.step_measured = coverage.measured;
+        m.step_incomplete = coverage.incomplete;
+        m.n_step_measured = m.n_step_incomplete = REQUEST_STEPS;
     }
     respond_unless_arena_exhausted(s, &a, &m.base);
 }

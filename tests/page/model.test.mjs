@@ -149,6 +149,13 @@ test("a step that was not measured is a gap, not zero", () => {
   assert.deepEqual(requests, [-1, 0, 2]);
 });
 
+test("a step that only some route nodes measured keeps its value, and is marked", () => {
+  const routes = [{ step_requests: [1, 2, 9], step_errors: [], step_latency_sum_ms: [] }];
+  const series = trafficSeries({ routes, step_ms: 1000, step_incomplete: [true, false, false] });
+  assert.deepEqual(series.requests, [1, 2]);
+  assert.deepEqual(series.incomplete, [true, false]);
+});
+
 test("a log search has a valid context, whatever the address contains", () => {
   assert.deepEqual(
     ["", "0", "999", "-1", "x"].map((lines) => logFilter("error", lines).after),

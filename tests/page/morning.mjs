@@ -23,6 +23,8 @@ async function findTheErrors() {
   assert.deepEqual(hoursAgo(stats.find(({ service }) => service === "web").step_errors.map((n) => n >= 100)), [9]);
   assert.deepEqual(hoursAgo(step_measured), [14, 9, 4, 0], "the hours in which the node was off are gaps");
   await routes.getByRole("img", { name: /^5xx responses in the last 24 hours: peak (?!0\/s)/ }).waitFor();
+  await routes.getByRole("img", { name: /^Requests in the last 24 hours: .*, with incomplete data$/ }).waitFor();
+  await see(routes, /^Shaded intervals may lack requests/);
   await page.getByRole("img", { name: /^Memory in the last 24 hours/ }).waitFor();
   const deployments = routes.getByRole("list", { name: "Deployments in this period" });
   await see(deployments, CULPRIT);

@@ -27,8 +27,9 @@ struct stats_call {
     struct map sums; /* "APP SERVICE ROUTE" -> struct route_sum, in the arena */
     char *missing[ROUTE_NODES_MAX];
     size_t n_missing;
-    struct series_window window; /* with `hours` */
-    protobuf_c_boolean measured[REQUEST_STEPS];
+    struct series_window window;                /* with `hours` */
+    protobuf_c_boolean measured[REQUEST_STEPS]; /* by any node */
+    protobuf_c_boolean missed[REQUEST_STEPS];   /* by any node, wholly or in part */
     bool truncated;
 };
 
@@ -80,11 +81,16 @@ static void add_history(struct route_sum *sum, const Orlop__RouteStats *m) {
     add_time_series(sum->steps->latency_ms, m->step_latency_sum_ms, m->n_step_latency_sum_ms);
 }
 
-/* An older node does not say which steps of its last hour it has measured, so all of them count. */
-static void add_measured_steps(struct stats_call *call, const Orlop__RouteStatsList *list) {
-    for (size_t i = 0; i < REQUEST_STEPS; i++)
-        call->measured[i] |=
-            i < list->n_step_measured ? list->step_measured[i] : !call->request.hours;
+/* LIST NULL: the node has not responded. An older node does not say which steps of its last hour it has measured, so
+ * all of them count. */
+static void add_coverage(struct stats_call *call, const Orlop__RouteStatsList *list) {
+    for (size_t i = 0; i < REQUEST_STEPS; i++) {
+        const bool measured =
+            list && (i < list->n_step_measured ? list->step_measured[i] : !call->request.hours);
+        const bool in_part = list && i < list->n_step_incomplete && list->step_incomplete[i];
+        call->measured[i] |= measured;
+        call->missed[i] |= !measured || in_part;
+    }
 }
 
 static void on_node_stats(struct gather *g, const char *node, const void *message) {
@@ -92,7 +98,7 @@ static void on_node_stats(struct gather *g, const char *node, const void *messag
     const Orlop__RouteStatsList *list = message;
     /* An older node responds with its last hour. */
     if (list && call->request.hours && list->step_ms != call->window.step_ms) list = NULL;
-    if (list) add_measured_steps(call, list);
+    add_coverage(call, list);
     if (list && list->truncated) call->truncated = true;
     if (!list) call->missing[call->n_missing++] = arena_strdup(&g->arena, node);
     for (size_t i = 0; list && i < list->n_routes && !g->arena.exhausted; i++) {
@@ -136,8 +142,11 @@ static void respond_stats(struct gather *g) {
         m.step_ms = call->window.step_ms;
         m.first_unix_ms = call->window.first * SERIES_LONG_STEP_MS;
     }
+    protobuf_c_boolean incomplete[REQUEST_STEPS];
+    for (size_t i = 0; i < steps; i++) incomplete[i] = call->measured[i] && call->missed[i];
     m.step_measured = call->measured;
-    m.n_step_measured = steps;
+    m.step_incomplete = incomplete;
+    m.n_step_measured = m.n_step_incomplete = steps;
     m.truncated = call->truncated;
     m.missing_nodes = call->missing;
     m.n_missing_nodes = call->n_missing;

@@ -193,6 +193,20 @@ done
 expect_code 0 ask canary promote
 expect_code 0 ask up
 
+echo "== a route node restarts"
+# coverage QUERY: one character for each step: unmeasured (-), incomplete (i) or complete (c).
+coverage() {
+    api "/api/v1/route-stats?$1" | jq -r '[.step_measured, .step_incomplete] | transpose | map(if .[1] then "i" elif .[0] then "c" else "-" end) | add'
+}
+eventually '^-*i+c+$' coverage history=true
+measured=$(coverage history=true | tr -d -)
+kill -KILL "$(as 2 holder agent)"
+# The steps that were complete now have only the counts of m1.
+eventually "^-*i{${#measured},}c+\$" coverage history=true
+expect_match "the stored history" 'ic*-?$' "$(coverage hours=24)"
+
 echo "== a route node is down"
 machine_kill 2
 await_error "route node m2 did not respond" route stats
+expect_match "the last hour" '^-*i+$' "$(coverage history=true)"
+expect_match "the last day" '^-*i+-?$' "$(coverage hours=24)"

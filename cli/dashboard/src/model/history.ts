@@ -25,7 +25,8 @@ export function errorRateOf(counts: (RequestCounts | undefined)[]) {
 }
 
 /** Sums all routes. The last step is still in progress, so it has no rate yet. -1 is unknown. */
-export function trafficSeries({ routes, first_unix_ms, step_ms, step_measured = [] }: RouteStatsList) {
+export function trafficSeries(stats: RouteStatsList) {
+  const { routes, first_unix_ms, step_ms, step_measured = [], step_incomplete = [] } = stats;
   const steps = Array.from({ length: Math.max(1, ...routes.map((r) => r.step_requests.length)) - 1 }, (_, i) => i);
   const sum = (key: "step_requests" | "step_errors" | "step_latency_sum_ms", i: number) =>
     routes.reduce((n, route) => n + (route[key][i] ?? 0), 0);
@@ -33,6 +34,7 @@ export function trafficSeries({ routes, first_unix_ms, step_ms, step_measured = 
     steps.map((i) => (step_measured[i] === false ? -1 : (1000 * sum(key, i)) / step_ms));
   return {
     seconds: steps.map((i) => (first_unix_ms + (i + 1) * step_ms) / 1000),
+    incomplete: steps.map((i) => step_incomplete[i] === true),
     requests: rate("step_requests"),
     errors: rate("step_errors"),
     latency: steps.map((i) => (sum("step_requests", i) ? sum("step_latency_sum_ms", i) / sum("step_requests", i) : -1)),

@@ -15,6 +15,8 @@ interface Props {
   scale: Scale;
   period: Period;
   seconds: number[];
+  /** For each point, whether a node's data is missing from it. */
+  incomplete?: boolean[];
   /** -1: nothing was measured. */
   lines: [name: string, values?: number[]][];
 }
@@ -24,7 +26,7 @@ const MEMORY: Scale = { words: bytes, least: 1 << 20, binary: true };
 const NETWORK: Scale = { words: (n) => `${bytes(n)}/s`, least: 1024, binary: true };
 const FRESH = 3; // the newest points may still be on their way
 
-export function Chart({ title, scale, period, seconds, lines }: Props) {
+export function Chart({ title, scale, period, seconds, incomplete = [], lines }: Props) {
   const box = useRef<HTMLDivElement>(null);
   const [chart, setChart] = useState<ReturnType<typeof plot>>();
   const [at, setAt] = useState<number>();
@@ -37,11 +39,12 @@ export function Chart({ title, scale, period, seconds, lines }: Props) {
     return () => void made.then((one) => one?.close());
   }, []);
   const marks = period.deployments.map((one) => ({ second: one.time_unix_ms / 1000, label: String(one.revision) }));
-  useEffect(() => chart?.draw(seconds, values, marks), [chart, lines[0]?.[1], period, useValue(theme)]);
+  useEffect(() => chart?.draw(seconds, values, marks, incomplete), [chart, lines[0]?.[1], period, useValue(theme)]);
 
   const wordsOf = (all: (number | null)[]) => {
-    const value = at === undefined ? all.slice(-FRESH).findLast((one) => one !== null) : all[at];
-    return typeof value === "number" ? scale.words(value) : "–";
+    const i = at ?? all.findLastIndex((one, k) => one !== null && k >= all.length - FRESH);
+    const value = all[i];
+    return typeof value === "number" ? `${scale.words(value)}${incomplete[i] ? " (incomplete)" : ""}` : "–";
   };
   const most = Math.max(-1, ...lines.flatMap(([, all = []]) => all));
   const summary = most < 0 ? "no metrics yet" : `peak ${scale.words(most)}`;
@@ -58,7 +61,7 @@ export function Chart({ title, scale, period, seconds, lines }: Props) {
       <div
         ref={box}
         role="img"
-        aria-label={`${title} in the last ${period.name}: ${summary}`}
+        aria-label={`${title} in the last ${period.name}: ${summary}${incomplete.includes(true) ? ", with incomplete data" : ""}`}
         data-none={most < 0 ? summary : undefined}
       />
     </figure>

@@ -57,7 +57,22 @@ function drawMarks(chart: uPlot, marks: Mark[], color: string) {
   ctx.restore();
 }
 
-/** POINT hears which one the pointer is at. */
+/** Shades each point with the lines to its neighbors, and widely enough to show a single one. */
+function shadeIntervals(chart: uPlot, shaded: boolean[], color: string) {
+  const { ctx, bbox } = chart;
+  const margin = 3 * uPlot.pxRatio;
+  const x = (i: number) => chart.valToPos(chart.data[0][Math.min(Math.max(i, 0), shaded.length - 1)] ?? 0, "x", true);
+  ctx.save();
+  ctx.fillStyle = color;
+  ctx.beginPath(); // one path, so that overlaps are not darker
+  for (const [i, isShaded] of shaded.entries()) {
+    if (isShaded) ctx.rect(x(i - 1) - margin, bbox.top, x(i + 1) - x(i - 1) + 2 * margin, bbox.height);
+  }
+  ctx.fill();
+  ctx.restore();
+}
+
+/** POINT is called with the index of the point under the pointer. */
 export function plot(box: HTMLElement, lines: number, scale: Scale, point: (at: number | undefined) => void) {
   const color = (name: string) => () => getComputedStyle(box).getPropertyValue(name);
   const axis = { stroke: color("--muted"), font: "11px Geist, sans-serif", ticks: { show: false } };
@@ -68,6 +83,7 @@ export function plot(box: HTMLElement, lines: number, scale: Scale, point: (at: 
     points: { show: false, size: 4, fill: color(`--line-${i}`), filter: isolatedPoints },
   });
   let marks: Mark[] = [];
+  let shaded: boolean[] = [];
   const chart = new uPlot(
     {
       width: box.clientWidth,
@@ -89,6 +105,7 @@ export function plot(box: HTMLElement, lines: number, scale: Scale, point: (at: 
       ],
       hooks: {
         setCursor: [({ cursor }) => point(cursor.idx ?? undefined)],
+        drawAxes: [(self) => shadeIntervals(self, shaded, `${color("--warn")()}30`)],
         draw: [(self) => drawMarks(self, marks, color("--muted")())],
       },
     },
@@ -98,8 +115,9 @@ export function plot(box: HTMLElement, lines: number, scale: Scale, point: (at: 
   const sizes = new ResizeObserver(() => chart.setSize({ width: box.clientWidth, height: HEIGHT }));
   sizes.observe(box);
   return {
-    draw(seconds: number[], values: (number | null)[][], deployments: Mark[]) {
+    draw(seconds: number[], values: (number | null)[][], deployments: Mark[], incomplete: boolean[]) {
       marks = deployments;
+      shaded = incomplete;
       chart.setData([seconds, ...values]);
     },
     close() {

@@ -31,13 +31,19 @@ export function Totals({ of: { requests, statuses, p50_ms, p95_ms, p99_ms } }: {
 }
 
 export function TrafficCharts({ stats, period }: { stats: RouteStatsList; period: Period }) {
-  const { seconds, requests, errors, latency } = useMemo(() => trafficSeries(stats), [stats]);
+  const { seconds, incomplete, requests, errors, latency } = useMemo(() => trafficSeries(stats), [stats]);
   const rate = period.hours ? MEAN_RATE : RATE;
+  const steps = { period, seconds, incomplete };
   return (
-    <div class="charts" key={period.hours}>
-      <Chart title="Requests" scale={rate} period={period} seconds={seconds} lines={[["", requests]]} />
-      <Chart title="5xx responses" scale={rate} period={period} seconds={seconds} lines={[["", errors]]} />
-      <Chart title="Mean latency" scale={LATENCY} period={period} seconds={seconds} lines={[["", latency]]} />
-    </div>
+    <>
+      <div class="charts" key={period.hours}>
+        <Chart title="Requests" scale={rate} {...steps} lines={[["", requests]]} />
+        <Chart title="5xx responses" scale={rate} {...steps} lines={[["", errors]]} />
+        <Chart title="Mean latency" scale={LATENCY} {...steps} lines={[["", latency]]} />
+      </div>
+      {incomplete.includes(true) && (
+        <p class="muted">Shaded intervals may lack requests: a route node was not counting, or did not respond.</p>
+      )}
+    </>
   );
 }
