@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "files.h"
 
+#define OPENSSL_API_COMPAT 10101 /* for SHA256_Init() */
 #include <errno.h>
 #include <fcntl.h>
-#include <openssl/evp.h>
+#include <openssl/sha.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -69,9 +70,10 @@ int files_read_secret(const char *path, const char **ret, size_t *ret_len) {
     return r;
 }
 
+/* The EVP interface would first load OpenSSL's providers, which costs a quarter of a whole `up`. */
 void files_sha256(const void *data, size_t n, char ret[static FILES_HEX]) {
-    unsigned char sum[32];
-    unsigned len = sizeof sum;
-    ensure(EVP_Digest(data, n, sum, &len, EVP_sha256(), NULL) == 1);
+    unsigned char sum[SHA256_DIGEST_LENGTH];
+    SHA256_CTX c;
+    ensure(SHA256_Init(&c) && SHA256_Update(&c, data, n) && SHA256_Final(sum, &c));
     for (size_t i = 0; i < sizeof sum; i++) snprintf(ret + 2 * i, 3, "%02x", sum[i]);
 }

@@ -23,13 +23,16 @@ void limit_check(const struct problem_sink *to, const struct limit_def *def, str
     report_if_near(to, def, NULL, "the cluster has", u);
 }
 
+static struct limit_usage usage_of_tenants(struct limit_usage all, uint64_t of_tenants) {
+    return (struct limit_usage){of_tenants, shares_all(all.max)};
+}
+
 void limit_check_shared(const struct problem_sink *to, const struct limit_def *def,
                         struct limit_usage u, uint64_t of_tenants) {
     if (limit_is_near(u))
         limit_check(to, def, u);
     else
-        report_if_near(to, def, NULL, "all tenants together have",
-                       (struct limit_usage){of_tenants, shares_all(u.max)});
+        report_if_near(to, def, NULL, "all tenants together have", usage_of_tenants(u, of_tenants));
 }
 
 /* --- nodes ------------------------------------------------------------------------------------ */
@@ -66,13 +69,15 @@ static void check_address_pools(const struct problem_sink *to, const struct stat
     static const struct limit_def vips = {"virtual-ips", "virtual IPs",
                                           "remove services, or attach them to fewer networks"};
     const struct net_use size = net_pools(s);
-    char remedy[PROBLEM_REMEDY_MAX];
+    char remedy[PROBLEM_REMEDY_MAX] = "";
     uint64_t of_tenants;
-    const uint64_t subnets = net_count_pool_subnets(s, &of_tenants);
+    const struct limit_usage subnets = {net_count_pool_subnets(s, &of_tenants), size.subnets};
 
-    pools_advise_on_growth(&s->pools, remedy, sizeof remedy);
+    /* The advice is expensive, and an idle scheduler repeats this check. */
+    if (limit_is_near(subnets) || limit_is_near(usage_of_tenants(subnets, of_tenants)))
+        pools_advise_on_growth(&s->pools, remedy, sizeof remedy);
     const struct limit_def networks = {"networks", "subnets of the network pool", remedy};
-    limit_check_shared(to, &networks, (struct limit_usage){subnets, size.subnets}, of_tenants);
+    limit_check_shared(to, &networks, subnets, of_tenants);
     limit_check(to, &vips, (struct limit_usage){net_count_vips(s), size.vips});
 }
 
