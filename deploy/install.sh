@@ -288,10 +288,22 @@ configure_node() {
     if systemd_runs; then systemctl daemon-reload; fi
 }
 
+# The service counts as started before its agent has registered the node, which the user's next command may need.
+await_registration() {
+    for _ in $(seq 600); do
+        [ -z "$("$prefix/bin/orlop" node ls -q 2>/dev/null 9<&-)" ] || return 0
+        sleep 0.2
+    done
+    fail 1 "the node has not become ready: see 'journalctl -u orlop' and 'orlop doctor'"
+}
+
 start_node() { # start|restart
     if systemd_runs; then
+        old_state=$(ls -A /var/lib/orlop 2>/dev/null || true)
         systemctl --quiet enable orlop.service
         systemctl "$1" orlop.service || fail 1 "the service did not start: see 'journalctl -u orlop' and 'orlop doctor'"
+        # A node that has run before is registered, and its cluster may have no leader at the moment.
+        [ -n "$old_state" ] || await_registration
     else
         echo "systemd is not running: start Orlop with 'orlop dev --detach', after 'orlop dev --stop --keep' if this is an upgrade"
     fi
