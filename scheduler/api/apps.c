@@ -218,8 +218,10 @@ static bool answer_with_warnings(const struct state *s, const char *app, const s
     arena_init(&a, DESCRIBE_BUDGET_BYTES);
     Orlop__AppApplyAnswer *m =
         arena_unpack(&a, &orlop__app_apply_answer__descriptor, c->answer, c->answer_len);
+    size_t of_app = 2;
+    feature_each (f, warn_of_revision) of_app++;
     char **warnings =
-        m && of ? arena_alloc(&a, (6 * map_len(&of->services) + 2) * sizeof *warnings) : NULL;
+        m && of ? arena_alloc(&a, (6 * map_len(&of->services) + of_app) * sizeof *warnings) : NULL;
     size_t n = 0, steps = 0;
     for (size_t i = 0; warnings && m->changed && map_next(&of->services, &i, NULL, &value);) {
         warnings[n] = gap_of(s, value, &steps, &a);
@@ -237,6 +239,8 @@ static bool answer_with_warnings(const struct state *s, const char *app, const s
     }
     if (warnings && m->changed && (warnings[n] = network_downtime(of, &a))) n++;
     if (warnings && m->changed && (warnings[n] = volume_of_other_app(of, &a))) n++;
+    feature_each (f, warn_of_revision)
+        if (warnings && m->changed && (warnings[n] = f->warn_of_revision(of, &a))) n++;
     if (n) {
         m->warnings = warnings;
         m->n_warnings = n;

@@ -11,6 +11,7 @@
 #include "proto/model/zone.h"
 #include "restore_room.h"
 #include "scheduler/problems/derive.h"
+#include "state/coverage.h"
 
 enum { BACKUP_MIN_INTERVAL_MS = 10000 }; /* in case an attempt cannot even be logged */
 
@@ -128,5 +129,6 @@ const struct feature backups_feature = {
     .start = init_backups_feature,
     .fini = backups_drop_cached_catalog,
     .tick = tick_backups,
+    .warn_of_revision = coverage_warn_of_new_host_path,
     .cluster_problems = report_backup_problems,
 };

@@ -97,4 +97,23 @@ case_bind_mount_leaves_the_project() {
     expect_code 0 orlop data rm "$site/data"
     expect_code 0 orlop backup run
 }
+
+case_up_warns_of_a_new_host_path() {
+    import busybox
+    mkdir -p "$test_dir"/{uploader,uploads} && cd "$test_dir/uploader" || exit 1
+    up() { # MORE-KEYS
+        echo "services: {web: {image: busybox, command: [sleep, inf], stop_signal: SIGKILL, $1}}" >compose.yaml
+        expect_code 0 orlop up -d
+    }
+    up "volumes: ['./own:/own', '../uploads:/read:ro']"
+    expect_absent "paths that need no warning" "backups omit" echo "$out"
+    up "volumes: ['../uploads:/uploads']"
+    expect_match "a new path" "backups omit $test_dir/uploads, which web mounts" "$out"
+    up "volumes: ['../uploads:/uploads'], environment: {A: b}"
+    expect_absent "the same path again" "backups omit" echo "$out"
+    up "volumes: ['../uploads:/uploads'], x-orlop: {snapshot: {binds: [$test_dir/uploads]}}"
+    expect_code 0 orlop backup run
+    expect_absent "a backup after the advice" "not saved: uploader" echo "$out"
+    expect_code 0 orlop down -v
+}
 run_cases "$@"
