@@ -95,6 +95,7 @@ enum {
     RULES_LARGER_LIMITS = 10,  /* more snapshots, routes, sources, secrets, tokens and networks */
     RULES_COMMIT_STATUS = 10,  /* SourceSettings.status_provider and its token */
     RULES_OWN_ROUTES = 10,     /* Routing.api_host and webhook_host */
+    RULES_ROUTE_REMOVALS = 10, /* StoredRouting.node_removed_unix_ms */
     RULES_IMAGE_WAIT = 10,     /* SourceSettings.image_wait_seconds */
     RULES_PROMOTION = 10,      /* SourcePromoteRequest and SourceSettings.promote_only */
     RULES_UNPRIVILEGED_BUILDS = 10,   /* BuildPermission; nodes read BuildNode.unprivileged */

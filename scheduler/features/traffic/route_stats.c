@@ -8,6 +8,7 @@
 #include "proto/model/request_counts.h"
 #include "proto/model/series.h"
 #include "scheduler/api/scope.h"
+#include "scheduler/features/ingress/state/ingress_config.h"
 #include "scheduler/state/apps/names.h"
 
 _Static_assert((int) SERIES_LONG_POINTS <= (int) REQUEST_STEPS,
@@ -142,8 +143,14 @@ static void respond_stats(struct gather *g) {
         m.step_ms = call->window.step_ms;
         m.first_unix_ms = call->window.first * SERIES_LONG_STEP_MS;
     }
+
+    const int64_t node_removed_ms = ingress_settings(&g->sched->state)->node_removed_unix_ms;
     protobuf_c_boolean incomplete[REQUEST_STEPS];
-    for (size_t i = 0; i < steps; i++) incomplete[i] = call->measured[i] && call->missed[i];
+    for (size_t i = 0; i < steps; i++) {
+        const bool had_removed_node = m.first_unix_ms + (int64_t) i * m.step_ms < node_removed_ms;
+        incomplete[i] = call->measured[i] && (call->missed[i] || had_removed_node);
+    }
+
     m.step_measured = call->measured;
     m.step_incomplete = incomplete;
     m.n_step_measured = m.n_step_incomplete = steps;

@@ -210,3 +210,8 @@ machine_kill 2
 await_error "route node m2 did not respond" route stats
 expect_match "the last hour" '^-*i+$' "$(coverage history=true)"
 expect_match "the last day" '^-*i+-?$' "$(coverage hours=24)"
+
+echo "== it is no longer a route node, and its counts stay missing"
+measured=$(coverage history=true | tr -d -)
+expect_code 0 ask route set --node m1
+eventually "^-*i{${#measured},}c+\$" coverage history=true

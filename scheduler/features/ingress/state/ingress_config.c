@@ -128,11 +128,19 @@ static int store_settings(struct state *s, const Orlop__StoredRouting *m, struct
     return 0;
 }
 
+static bool removes_route_node(const struct state *s, const Orlop__Routing *wanted) {
+    size_t kept = 0;
+    for (size_t i = 0; i < wanted->n_nodes; i++) kept += ingress_is_proxy(s, wanted->nodes[i]);
+    return kept < ingress_settings(s)->routing->n_nodes;
+}
+
 int apply__route_set(struct state *s, const Orlop__RouteSetRequest *r, struct err *why) {
-    const Orlop__StoredRouting m = acme_settings_merge(ingress_settings(s), r);
+    Orlop__StoredRouting m = acme_settings_merge(ingress_settings(s), r);
     char nodes[ERR_TEXT_MAX], text[ROUTING_TEXT_MAX];
     void *value;
     int e = check_requested_settings(s, &m, why);
+    if (!e && s->rules >= RULES_ROUTE_REMOVALS && removes_route_node(s, m.routing))
+        m.node_removed_unix_ms = s->now_ms;
     if (!e) e = store_settings(s, &m, why);
     if (e < 0) return e;
     s->routing->ver = s->applied_idx;
