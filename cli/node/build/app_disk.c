@@ -25,7 +25,12 @@ struct trim_range {
 #define IOCTL_TRIM _IOWR('X', 121, struct trim_range)
 #define IOCTL_SHUTDOWN _IOR('X', 125, uint32_t)
 
-enum { SHUTDOWN_WITHOUT_FLUSH = 2, MKFS_TIMEOUT_MS = 120000, LOOP_ATTEMPTS = 100 };
+enum {
+    SHUTDOWN_WITHOUT_FLUSH = 2,
+    MKFS_TIMEOUT_MS = 120000,
+    MODPROBE_TIMEOUT_MS = 30000,
+    LOOP_ATTEMPTS = 100
+};
 
 static const char closed_name[] = "disk", open_name[] = "disk.open";
 
@@ -84,10 +89,22 @@ static int open_or_create_file(struct app_disk *d, const char *directory, uint64
     return reuses ? 0 : make_file_system(directory, owner, err);
 }
 
+/* The file exists without its module only if the server had kmod when it booted. A minimal one gets kmod with Orlop. */
+static int open_loop_control(void) {
+    static const char path[] = "/dev/loop-control";
+    if (access(path, F_OK) < 0) {
+        char *const argv[] = {(char[]){"/sbin/modprobe"}, (char[]){"-b"}, (char[]){"loop"}, NULL};
+        char output[ERR_TEXT_MAX];
+        /* open() reports the result. */
+        (void) !program_run(argv[0], argv, "", MODPROBE_TIMEOUT_MS, output, sizeof output);
+    }
+    return open(path, O_RDWR | O_CLOEXEC);
+}
+
 /* Returns the descriptor of the device, which the kernel detaches after its last use. */
 static int attach_loop_device(int file, char ret_path[static 32]) {
     const struct loop_config config = {.fd = (uint32_t) file, .info.lo_flags = LO_FLAGS_AUTOCLEAR};
-    auto_fd int control = open("/dev/loop-control", O_RDWR | O_CLOEXEC);
+    auto_fd int control = open_loop_control();
     if (control < 0) return -errno;
 
     for (int attempt = 0; attempt < LOOP_ATTEMPTS; attempt++) {
