@@ -124,6 +124,8 @@ async function findTracebackAndRollBack() {
   await press(dialog, "Roll back");
   await see(page, "web: rolling back to revision 1");
   await reloadUntil(site, "http://shop.localhost/", /Hello, version 1\s+Real kettle/);
+  await hasState("changed");
+  assert.equal(await page.getByText(/^Last deployed commit/).count(), 0);
   await follow(page, "View app");
   await see(page.getByRole("list", { name: "Deployments in this period" }), /rollback|rolled back/);
   await see(page, /^These charts start at/);
@@ -205,6 +207,18 @@ async function previewSettings(admin) {
   await see(admin, /^developer of /);
 }
 
+async function failedMigration() {
+  execFileSync("git", ["-C", process.env.SHOP_CHECKOUT, "push", "-q", "--force", "origin", "migration:main"]);
+  await go(page, "sources/staging");
+  await see(page.getByRole("article").filter({ hasText: "Add a bad migration" }), "rollout-failed");
+  await hasState("rollout-failed");
+  assert.equal(await page.getByText(/^Last deployed commit/).count(), 0);
+  await press(page, "Promote a release");
+  await see(dialog, /^The source of staging is in the state rollout-failed/);
+  await see(dialog, "Merge pull request");
+  await examine(page, "promote-after-failure");
+}
+
 try {
   await signIn();
   await openPreview();
@@ -216,6 +230,7 @@ try {
   await see(admin, "Overview");
   await approval(admin);
   await previewSettings(admin);
+  await failedMigration();
   assert.deepEqual(complaints, []);
 } catch (error) {
   for (const one of [forge, page]) console.log(one.url(), "shows:", await one.locator("body").innerText());

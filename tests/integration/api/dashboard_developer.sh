@@ -55,6 +55,10 @@ ZeroDivisionError: division by zero
 TRACEBACK
 SH
 push "Show the average price"
+git checkout -q -b migration
+sed -i 's/^  web:/  migrate: {image: webapp, entrypoint: [sh, -c, "exit 3"]}\n&\n    depends_on: {migrate: {condition: service_completed_successfully}}/' compose.yaml
+push "Add a bad migration"
+export SHOP_CHECKOUT=$PWD
 
 add() { orlop source add "$1" "$url" --token "$test_dir/token" --every 2s "${@:2}"; }
 stock() { orlop -p "$1" exec -T db psql -U postgres -c "CREATE TABLE products AS SELECT '$2' AS name"; }

@@ -1,12 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 // Pure functions for revisions, their traffic, and log searches.
-import type { Commit, LogsRequest, RequestCounts, RouteStatsList } from "../link/messages";
+import type { Commit, LogsRequest, RequestCounts, RevisionInfo, RouteStatsList, SourceRun } from "../link/messages";
 import { count, number } from "./format";
 import type { Status } from "./status";
 
 export const failures = (services: string[]) => (services.length ? `${services.join(", ")} failed` : "");
 
 export const commitText = (c?: Commit) => (c?.id ? `${c.id.slice(0, 12)} ${c.subject} (${c.author})` : "");
+
+/** A run ends once its revision is written, so only the app's history says how the rollout went. */
+export function outcomeOf({ result, revision }: SourceRun, history: RevisionInfo[]) {
+  const info = history.find((one) => one.revision === revision);
+  if (result !== "deployed" || !info) return result;
+  if (info.failed.length) return "rollout-failed";
+  if (info.superseded.length) return "superseded";
+  return info.candidate ? "rolling-out" : result;
+}
 
 export function errorRate(requests: number, errors: number): Status {
   if (!requests) return { tone: "idle", word: "no requests" };

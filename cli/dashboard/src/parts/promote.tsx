@@ -30,7 +30,14 @@ function Plan({ plan: { commit, current, changes, error, from_revision }, app }:
   );
 }
 
-function Fields({ choices }: { choices: Promotion[] }) {
+/** The plan has the accepted release, which may not be the commit that the user has just pushed. */
+function Warning({ source }: { source?: SourceInfo }) {
+  if (!source || ["current", "checking"].includes(source.state)) return null;
+  const { app, state, detail } = source;
+  return <p class="notice warn">{`The source of ${app} is in the state ${state}${detail && `: ${detail}`}`}</p>;
+}
+
+function Fields({ choices, sources }: { choices: Promotion[]; sources: SourceInfo[] }) {
   const [chosen, setChosen] = useState(0);
   const [approve, setApprove] = useState(false);
   const request = { ...choices[chosen], approve };
@@ -46,6 +53,7 @@ function Fields({ choices }: { choices: Promotion[] }) {
           ))}
         </select>
       </label>
+      <Warning source={sources.find(({ app }) => app === request.from_app)} />
       <Failure error={error} />
       {answer ? <Plan plan={answer} app={request.app ?? ""} /> : !error && <p class="muted">Planning the promotion…</p>}
       {isAdmin() && (approve || answer?.error) && (
@@ -58,12 +66,12 @@ function Fields({ choices }: { choices: Promotion[] }) {
   );
 }
 
-const promote = (choices: Promotion[]): Action => ({
+const promote = (choices: Promotion[], sources: SourceInfo[]): Action => ({
   verb: "Promote",
   subject: "a release",
   app: choices[0]?.app,
   question: "The target gets the same commit and images, and keeps its own variables, routes and data.",
-  fields: <Fields choices={choices} />,
+  fields: <Fields choices={choices} sources={sources} />,
   async run(form) {
     const choice = choices[Number(form.get("choice"))];
     const from_revision = Number(form.get("from_revision"));
@@ -77,5 +85,5 @@ const promote = (choices: Promotion[]): Action => ({
 export function PromoteButton({ app, sources }: { app: string; sources: SourceInfo[] }) {
   const lasting = sources.filter((source) => !previews.get().some((preview) => preview.app === source.app));
   const choices = promotionsOf(app, lasting).filter((choice) => mayOperate(choice.app));
-  return choices.length ? <ActionButton action={promote(choices)} /> : null;
+  return choices.length ? <ActionButton action={promote(choices, sources)} /> : null;
 }

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // A source's deployments with their logs, including the one in progress.
 import { useLayoutEffect, useRef } from "preact/hooks";
+import { call } from "../link/api";
 import type { SourceRun } from "../link/messages";
-import { useAnswer } from "../link/poll";
+import { useAnswer, useRepeated } from "../link/poll";
 import { cluster } from "../model/cluster";
 import { moment } from "../model/format";
-import { commitText } from "../model/history";
+import { commitText, outcomeOf } from "../model/history";
 import { ofSource } from "../model/status";
 import { ActionButton } from "./action";
 import { Failure, State } from "./basics";
@@ -29,9 +30,10 @@ function Output({ text }: { text: string }) {
   );
 }
 
-function Run({ app, run, isEarlier }: { app: string; run: SourceRun; isEarlier: boolean }) {
-  const { commit, result, revision, time_unix_ms, error, log, promoted_from } = run;
-  const isRunning = result === "running";
+function Run({ app, run, outcome, current }: { app: string; run: SourceRun; outcome: string; current: number }) {
+  const { commit, revision, time_unix_ms, error, log, promoted_from } = run;
+  const isRunning = outcome === "running";
+  const isEarlier = outcome === "deployed" && revision < current;
   const facts = [
     !isRunning && moment(time_unix_ms),
     revision && `revision ${revision}`,
@@ -43,7 +45,7 @@ function Run({ app, run, isEarlier }: { app: string; run: SourceRun; isEarlier: 
       <div class="row">
         <div>
           <h3>
-            {commit?.subject ? commitText(commit) : commit?.id.slice(0, 12)} <State of={ofSource(result)} />
+            {commit?.subject ? commitText(commit) : commit?.id.slice(0, 12)} <State of={ofSource(outcome)} />
           </h3>
           <p class="muted">{facts.filter(Boolean).join("  ·  ")}</p>
         </div>
@@ -60,11 +62,18 @@ function Run({ app, run, isEarlier }: { app: string; run: SourceRun; isEarlier: 
   );
 }
 
+/** CURRENT is 0 while the app does not exist, and so has no history. */
+function useHistory(app: string, current: number, news: string) {
+  const get = async (signal: AbortSignal) => (current ? (await call("app-history", { app }, signal)).revisions : []);
+  return useRepeated(`history of ${app}`, get, 60_000, `${news} ${current}`).answer ?? [];
+}
+
 /** While the source IS_BUSY, the log is polled every second. Otherwise it is read when NEWS changes. */
 export function Runs({ app, news, isBusy }: { app: string; news: string; isBusy: boolean }) {
   const { answer, error } = useAnswer("source-logs", { app }, isBusy ? 900 : 60_000, `${news} ${isBusy}`);
   const runs = answer?.runs;
   const current = cluster.get()?.apps.find(({ name }) => name === app)?.revision ?? 0;
+  const history = useHistory(app, current, news);
   return (
     <section aria-labelledby="runs">
       <h2 id="runs">Deployments</h2>
@@ -73,12 +82,7 @@ export function Runs({ app, news, isBusy }: { app: string; news: string; isBusy:
       {!!runs?.length && (
         <div class="card stack">
           {runs.map((run) => (
-            <Run
-              key={run.time_unix_ms}
-              app={app}
-              run={run}
-              isEarlier={run.result === "deployed" && run.revision < current}
-            />
+            <Run key={run.time_unix_ms} app={app} run={run} outcome={outcomeOf(run, history)} current={current} />
           ))}
         </div>
       )}

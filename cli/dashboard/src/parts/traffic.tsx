@@ -42,7 +42,9 @@ export function TrafficCharts({ stats, period }: { stats: RouteStatsList; period
         <Chart title="Mean latency" scale={LATENCY} {...steps} lines={[["", latency]]} />
       </div>
       {incomplete.includes(true) && (
-        <p class="muted">Shaded intervals may lack requests: a route node was not counting, did not respond, or was removed.</p>
+        <p class="muted">
+          Shaded intervals may lack requests: a route node was not counting, did not respond, or was removed.
+        </p>
       )}
     </>
   );

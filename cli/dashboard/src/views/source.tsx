@@ -21,6 +21,8 @@ import { Variables } from "./variables";
 
 // The states in which a sync has succeeded: the commit is written, and its rollout has not failed.
 const WRITTEN = ["current", "rolling-out", "degraded", "changed", "old-image"];
+// The states in which the app may no longer run the last commit that was written.
+const WITHDRAWN = ["rollout-failed", "changed"];
 
 async function syncAndReport(request: Question<"source-sync">) {
   const { app, state, detail, last, app_revision, attempted } = await call("source-sync", request);
@@ -187,9 +189,9 @@ export function OneSource({ app }: { app: string }) {
         <ActionButton action={change(app, state === "paused" ? "Resume" : "Pause")} />
       </Head>
       <Failure error={error} old />
-      {deployed?.id && <p>{`Last deployed commit: ${commitText(deployed)}`}</p>}
+      {deployed?.id && !WITHDRAWN.includes(state) && <p>{`Last deployed commit: ${commitText(deployed)}`}</p>}
       <Detail source={source} />
-      {mayOperate(app) && <Runs app={app} news={String(last?.time_unix_ms)} isBusy={state === "deploying"} />}
+      {mayOperate(app) && <Runs app={app} news={`${last?.time_unix_ms} ${state}`} isBusy={state === "deploying"} />}
       {!app_revision && (
         <section aria-labelledby="variables">
           <h2 id="variables">Variables</h2>
