@@ -14,7 +14,8 @@ enum cause_role {
     OF_ITS_NODE = 1 << 0, /* follows the failure of the node that it names or proposes */
     OF_APP_NODE = 1 << 1, /* follows the failure of a node of its app */
     OF_SERVICE = 1 << 2,  /* follows a fault of its service, or of a dependency */
-    EXPLAINS = 1 << 3,
+    OF_ROLLOUT = 1 << 3,  /* follows the failed rollout of its service */
+    EXPLAINS = 1 << 4,
 };
 
 static const uint8_t roles[PROBLEM__KINDS] = {
@@ -22,6 +23,8 @@ static const uint8_t roles[PROBLEM__KINDS] = {
     [PROBLEM_VOLUME_MISSING] = EXPLAINS,
     [PROBLEM_IMAGE_MISSING] = EXPLAINS,
     [PROBLEM_OOM_KILLED] = EXPLAINS,
+    [PROBLEM_ROLLOUT_FAILED] = EXPLAINS,
+    [PROBLEM_JOB_FAILED] = OF_APP_NODE | OF_ROLLOUT,
     [PROBLEM_SCHEDULER_DOWN] = OF_ITS_NODE,
     [PROBLEM_PATH_BLOCKED] = OF_ITS_NODE,
     [PROBLEM_PATH_ONE_WAY] = OF_ITS_NODE,
@@ -188,10 +191,18 @@ static const struct problem *find_unavailable_dependency(const struct search *x)
     return p;
 }
 
+static const struct problem *find_failed_rollout(const struct search *x) {
+    char key[PROBLEM_KEY_MAX];
+    return find_open(x, x->svc->app->name,
+                     key_of(PROBLEM_ROLLOUT_FAILED, x->m->app, x->m->service, "", key));
+}
+
 /* From the most general explanation to the most specific one. */
 static const struct problem *find_explanation(const struct search *x, unsigned role) {
     const struct problem *p = find_node_failure(x, role);
-    if (p || !(role & OF_SERVICE) || !x->svc) return p;
+    if (p || !x->svc) return p;
+    if (role & OF_ROLLOUT) return find_failed_rollout(x);
+    if (!(role & OF_SERVICE)) return NULL;
 
     p = find_unavailable_dependency(x);
     if (!p) p = find_missing_input(x);

@@ -124,6 +124,21 @@ static void test_symptoms_follow_the_root_of_their_service(void **state) {
     assert_string_equal(cause_of("snapshot.failed/a/web/"), "");
 }
 
+static void test_a_failed_migration_is_one_incident(void **state) {
+    (void) state;
+    find(KIND(JOB_FAILED));
+    assert_string_equal(cause_of("job.failed/a/web/"), "");
+    find(KIND(JOB_FAILED) | KIND(ROLLOUT_FAILED));
+    assert_string_equal(cause_of("job.failed/a/web/"), "rollout.failed/a/web/");
+}
+
+static void test_a_job_that_fails_with_its_apps_node_follows_it(void **state) {
+    (void) state;
+    scenario__lines(&sc, "$ down n1");
+    find(KIND(NODE_DOWN) | KIND(JOB_FAILED));
+    assert_string_equal(cause_of("job.failed/a/web/"), "node.down///n1");
+}
+
 static void test_a_node_explains_no_older_problem_and_stays_the_cause(void **state) {
     (void) state;
     find(KIND(CRASH_LOOP));
@@ -273,6 +288,8 @@ static void test_progress_stays_before_queued_events(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         TEST(test_symptoms_follow_the_root_of_their_service),
+        TEST(test_a_failed_migration_is_one_incident),
+        TEST(test_a_job_that_fails_with_its_apps_node_follows_it),
         TEST(test_a_node_explains_no_older_problem_and_stays_the_cause),
         TEST(test_only_a_recent_release_is_suspect),
         TEST(test_a_first_start_is_no_outage_for_a_while),
