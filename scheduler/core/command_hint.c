@@ -34,11 +34,11 @@ void command_hint_adapt(const char *text, struct hint_target target, char *to, s
         at += strlen(program);
         const int before = (int) (at - text);
         if (*target.git_app && str_starts(at, "up`")) {
-            len += (size_t) snprintf(
-                to + len, size - len, "%.*s%s %s", before - (int) strlen(program), text,
-                target.is_rolled_back ? "`orlop restart -p"
-                                      : "`git push` or `orlop source sync --redeploy",
-                target.git_app);
+            len += (size_t) snprintf(to + len, size - len, "%.*s`git push",
+                                     before - (int) strlen(program), text);
+            if (!target.is_rolled_back && len < size)
+                len += (size_t) snprintf(to + len, size - len,
+                                         "` or `orlop source sync --redeploy %s", target.git_app);
             text = at + strlen("up");
         } else if (*target.tenant && command_needs_tenant_option(at)) {
             len += (size_t) snprintf(to + len, size - len, "%.*s--tenant %s ", before, text,

@@ -104,6 +104,8 @@ static bool report_run_result(const struct problem_sink *to, const struct app_fa
     }
     if (run->n_resting || !(rule_final(t) || facts->crash_loops(t, to->now_ms))) return false;
     facts->trouble(facts->ctx, t, &why);
+    f.template = "fix the error in `orlop -p APP logs SERVICE`; the next successful run clears "
+                 "this, and `orlop -p APP job run SERVICE` starts one";
     problem_report(to, f, "%s: %s", name, task_report_strip_failed_prefix(why.text));
     return true;
 }

@@ -209,7 +209,7 @@ static void test_hints_for_a_git_app(void **state) {
     command_hint_adapt("`orlop up`, `orlop up`", shop, text, 10);
     assert_string_equal(text, "`git push");
     command_hint_adapt("run `orlop up`", rolled_back, text, sizeof text);
-    assert_string_equal(text, "run `orlop restart -p shop`");
+    assert_string_equal(text, "run `git push`");
 }
 
 static void test_availability(void **state) {
