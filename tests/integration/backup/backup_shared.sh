@@ -103,7 +103,7 @@ case_up_warns_of_a_new_host_path() {
     mkdir -p "$test_dir"/{uploader,uploads} && cd "$test_dir/uploader" || exit 1
     up() { # MORE-KEYS
         echo "services: {web: {image: busybox, command: [sleep, inf], stop_signal: SIGKILL, $1}}" >compose.yaml
-        expect_code 0 orlop up -d
+        expect_code 0 orlop up
     }
     up "volumes: ['./own:/own', '../uploads:/read:ro']"
     expect_absent "paths that need no warning" "backups omit" echo "$out"
