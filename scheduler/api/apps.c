@@ -141,35 +141,13 @@ static char *removed_container_data(const struct service *svc, struct arena *a) 
     return NULL;
 }
 
-/* The named volume that DEF of revision P mounts at TARGET, for replica SLOT; or NULL. */
-static const char *volume_at(const struct spec *p, const Orlop__Service *def, const char *target,
-                             uint32_t slot, char buf[static TEMPLATE_VOLUME_MAX]) {
-    for (size_t i = 0; i < def->n_mounts; i++) {
-        const Orlop__Volume *v = volname_mounted(p, def->mounts[i]);
-        if (v && str_eq(def->mounts[i]->target, target)) return volname_of(v, def, slot, buf);
-    }
-    return NULL;
-}
-
-/* Renaming a volume in the Compose file does not rename its data. */
 static char *switched_volume(const struct service *svc, struct arena *a) {
-    char old_name[TEMPLATE_VOLUME_MAX], new_name[TEMPLATE_VOLUME_MAX], text[ERR_TEXT_MAX + 200];
-    const struct spec *p = svc->app->spec,
-                      *previous = svc->app->n_history ? svc->app->history[0] : NULL;
+    char text[VOLNAME_SWITCH_MAX];
+    const struct spec *previous = svc->app->n_history ? svc->app->history[0] : NULL;
     if (release_is_trying(svc)) previous = release_accepted_spec_of(svc);
-    const struct spec_service *now = spec_find(p, svc->name),
-                              *was = previous ? spec_find(previous, svc->name) : NULL;
-    for (size_t i = 0; now && was && i < now->def->n_mounts; i++) {
-        const char *target = now->def->mounts[i]->target;
-        const char *from = volume_at(previous, was->def, target, 1, old_name);
-        const char *to = volume_at(p, now->def, target, 1, new_name);
-        if (!from || !to || str_eq(from, to)) continue;
-        snprintf(text, sizeof text,
-                 "%.64s now mounts volume %.100s at %.100s; its data stays in volume %.100s",
-                 svc->name, tenant_bare(to), target, tenant_bare(from));
-        return arena_strdup(a, text);
-    }
-    return NULL;
+    const bool switches =
+        previous && volname_describe_switch(previous, svc->app->spec, svc->name, text);
+    return switches ? arena_strdup(a, text) : NULL;
 }
 
 /* A second project from the same Compose file gets the same volume if the file gives it a `name`. */

@@ -19,6 +19,7 @@
 #include "scheduler/state/apply/apply.h"
 #include "scheduler/state/data/data_inventory.h"
 #include "scheduler/state/data/data_unsaved.h"
+#include "scheduler/state/data/volname.h"
 #include "scheduler/state/network/net_macvlan.h"
 #include "scheduler/state/placement/preemption.h"
 #include "scheduler/state/policy.h"
@@ -211,9 +212,18 @@ static int note_in_place_changes(struct dry *y, Orlop__DryRunChange *c) {
     return c->text ? 0 : -ENOMEM;
 }
 
-static int append_warning(struct dry *y, Orlop__DryRunChange *c, const struct err *warning) {
-    c->text = describe_printf(&y->d, "%s%s%s", c->text, *c->text ? "; " : "", warning->text);
+static int append_warning(struct dry *y, Orlop__DryRunChange *c, const char *warning) {
+    c->text = describe_printf(&y->d, "%s%s%s", c->text, *c->text ? "; " : "", warning);
     return c->text ? 0 : -ENOMEM;
+}
+
+static int note_switched_volume(struct dry *y, Orlop__DryRunChange *c) {
+    char warning[VOLNAME_SWITCH_MAX];
+    const struct service *was = service_of(y->before, c->service);
+    const bool switches =
+        was && c->what == ORLOP__DRY_RUN_CHANGE__WHAT__RECREATED &&
+        volname_describe_switch(release_accepted_spec_of(was), y->after->spec, c->service, warning);
+    return switches ? append_warning(y, c, warning) : 0;
 }
 
 /* The first running container that moves to a replaced network gets the warning. */
@@ -235,7 +245,7 @@ static int note_network_downtime(struct dry *y) {
     }
     if (!first) return 0;
     network_change_describe(first_key, canary, &warning);
-    return append_warning(y, first, &warning);
+    return append_warning(y, first, warning.text);
 }
 
 static int add_service_changes(struct dry *y, const struct state *s, const char *name) {
@@ -244,10 +254,13 @@ static int add_service_changes(struct dry *y, const struct state *s, const char 
     int r = add_replica_changes(y, s, name);
     if (r < 0 || !y->apply || !y->before) return r;
     if ((was && was->schedule) || (is && is->schedule)) return add_scheduled_job_change(y, was, is);
+    if (is && first < y->m.n_changes) r = note_switched_volume(y, y->m.changes[first]);
+    if (r < 0) return r;
+
     struct err warning = {0};
     if (is && first < y->m.n_changes && !y->apply->skip_canary &&
         canary_is_bypassed(y->before->spec, app_history_at(y->after, 0), name, &warning))
-        return append_warning(y, y->m.changes[first], &warning);
+        return append_warning(y, y->m.changes[first], warning.text);
     if (!was || !is || first == y->m.n_changes || revisions_messages_equal(&was->base, &is->base))
         return 0;
     return note_in_place_changes(y, y->m.changes[first]);

@@ -11,12 +11,13 @@ expect_code 0 orlop backup setup "${repository[@]}" --schedule "$never"
 
 # up VOLUME COMMAND-OF-WEB [KEYS-OF-DB]
 up() {
-    orlop -p shop -f - up <<<"{volumes: {$1: {}}, services: {
+    orlop -p shop -f - up ${dry_run:+"$dry_run"} <<<"{volumes: {$1: {}}, services: {
         db: {image: busybox, command: [sleep, 1d], stop_signal: SIGKILL, volumes: ['$1:/data'], ${3-}},
         web: {image: busybox, command: $2, depends_on: [db], stop_signal: SIGKILL, deploy: {update_config: {failure_action: pause}}}}}"
 }
 expect_code 0 up old "sleep 1d"
 expect_code 0 orlop -p shop exec -T db sh -c 'echo kept >/data/word'
+dry_run=--dry-run expect_output 0 "shop-db-1 .*db now mounts volume shop_new at /data; its data stays in volume shop_old" up new "sleep 1d"
 # db joins the accepted release with its new volume, and web is rejected.
 out=$(up new 'sh -c false' 2>&1) && fail "the update of web has succeeded"
 expect_match "the warning" "db now mounts volume shop_new at /data; its data stays in volume shop_old" "$out"
