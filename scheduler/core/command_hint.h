@@ -14,6 +14,7 @@ struct hint_target {
     /* An app that is deployed from Git. Its user may have no checkout for `orlop up`, which the next commit undoes. */
     const char *git_app;
     bool is_rolled_back; /* deploying its commit again would undo that */
+    bool is_promoted;    /* its source takes only promotions */
 };
 
 /* Borrows from A, which may be NULL. */

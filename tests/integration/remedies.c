@@ -8,7 +8,8 @@
 int main(int argc, char **argv) {
     char remedy[1024];
     for (size_t i = 0; argc == 2 && i < PROBLEM__KINDS; i++) {
-        command_hint_adapt(problem_defs[i].remedy, (struct hint_target){argv[1], "", false}, remedy,
+        command_hint_adapt(problem_defs[i].remedy,
+                           (struct hint_target){.tenant = argv[1], .git_app = ""}, remedy,
                            sizeof remedy);
         printf("%s %s\n", problem_defs[i].code, remedy);
     }

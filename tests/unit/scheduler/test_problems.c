@@ -191,16 +191,19 @@ static void test_tenant_hints(void **state) {
     static const char hint[] = "`orlop up`, `orlop node ls`, `orlop ps`";
     char text[100];
     (void) state;
-    command_hint_adapt(hint, (struct hint_target){"", "", false}, text, sizeof text);
+    command_hint_adapt(hint, (struct hint_target){.tenant = "", .git_app = ""}, text, sizeof text);
     assert_string_equal(text, hint);
-    command_hint_adapt(hint, (struct hint_target){"t", "", false}, text, sizeof text);
+    command_hint_adapt(hint, (struct hint_target){.tenant = "t", .git_app = ""}, text, sizeof text);
     assert_string_equal(text, "`orlop --tenant t up`, `orlop node ls`, `orlop --tenant t ps`");
-    command_hint_adapt(hint, (struct hint_target){"t", "", false}, text, 10);
+    command_hint_adapt(hint, (struct hint_target){.tenant = "t", .git_app = ""}, text, 10);
     assert_string_equal(text, "`orlop --");
 }
 
 static void test_hints_for_a_git_app(void **state) {
-    const struct hint_target shop = {"", "shop", false}, rolled_back = {"", "shop", true};
+    const struct hint_target shop = {.tenant = "", .git_app = "shop"};
+    const struct hint_target rolled_back = {
+        .tenant = "", .git_app = "shop", .is_rolled_back = true};
+    const struct hint_target promoted = {.tenant = "", .git_app = "shop", .is_promoted = true};
     char text[100];
     (void) state;
     command_hint_adapt("`orlop up`, not `orlop up --no-start`", shop, text, sizeof text);
@@ -210,6 +213,8 @@ static void test_hints_for_a_git_app(void **state) {
     assert_string_equal(text, "`git push");
     command_hint_adapt("run `orlop up`", rolled_back, text, sizeof text);
     assert_string_equal(text, "run `git push`");
+    command_hint_adapt("`orlop up`.", promoted, text, sizeof text);
+    assert_string_equal(text, "`orlop promote FROM shop` or `orlop source sync --redeploy shop`.");
 }
 
 static void test_availability(void **state) {
