@@ -131,6 +131,7 @@ async function findTracebackAndRollBack() {
   await see(page, /^These charts start at/);
   await tab("Revisions");
   await see(page, "rollback, current");
+  await see(page, /^Requests are counted by the current route nodes since they last started/);
 }
 
 async function addSourceAndFollowBuild() {

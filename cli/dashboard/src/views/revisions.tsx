@@ -93,6 +93,11 @@ export function Revisions({ app, current }: { app: string; current: number }) {
           ))}
         </div>
       )}
+      {stats.length > 0 && (
+        <p class="muted">
+          Requests are counted by the current route nodes since they last started, without the proxy's own responses.
+        </p>
+      )}
     </>
   );
 }
