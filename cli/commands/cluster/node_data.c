@@ -32,7 +32,8 @@ static bool report_backed_up(const Orlop__DataList *list, const char *node) {
         const Orlop__DataInfo *e = list->entries[i];
         if (!e->backup || has_standby(e)) continue;
         if (!any)
-            render_message("%s has data that is also in a backup, without later changes:", node);
+            render_message("%s has data that is also in a backup; newer writes are only here:",
+                           node);
         render_message("  %s %s (saved %s): '%s'", e->kind, e->name,
                        render_age(e->backup_unix_ms, age), e->restore);
         any = true;
