@@ -7,6 +7,7 @@
 #include "path_check.h"
 #include "proto/codec/list_limit.h"
 #include "proto/model/revision.h"
+#include "proto/model/rollback_effects.h"
 #include "proto/model/state_version.h"
 #include "proto/validate/check.h"
 #include "replaced.h"
@@ -141,6 +142,23 @@ static void note_restored_secrets(struct arena *a, const struct app *now,
     }
 }
 
+static void note_moved_mounts(struct arena *a, const struct app *now,
+                              const Orlop__SwapBeginRequest *q, Orlop__SnapRollbackPlan *plan) {
+    const Orlop__App *restored = q->manifest;
+    const struct strv only = {.v = q->swap->only, .n = q->swap->n_only};
+    char text[ERR_TEXT_MAX];
+    for (size_t i = 0; now && restored && i < restored->n_services; i++) {
+        const char *service = restored->services[i]->name;
+        if (only.n && !strv_has(&only, service)) continue;
+        const char *path = rollback_find_moved_mount(now->spec->app, restored, service, a);
+        if (!path) continue;
+
+        snprintf(text, sizeof text, "%.64s will no longer see the data that it now has at %.100s",
+                 service, path);
+        PB_LIST_ADD(a, plan, notes, arena_strdup(a, text));
+    }
+}
+
 void api__snapshot_rollback_plan(struct sched *s, struct bus_stream *stream,
                                  const ProtobufCMessage *req) {
     const Orlop__SnapRollbackRequest *r = (const void *) req;
@@ -154,6 +172,7 @@ void api__snapshot_rollback_plan(struct sched *s, struct bus_stream *stream,
         plan.moment_unix_ms = m->moment_unix_ms;
         rollback_describe(&a, &s->state, &begin, &plan);
         note_restored_secrets(&a, state_app(&s->state, m->app), &begin, &plan);
+        note_moved_mounts(&a, state_app(&s->state, m->app), &begin, &plan);
         replaced_plan_pre_restore_snapshot(s, &a, begin.swap, &plan);
     }
     if (a.exhausted) err_say(&why, -ENOMEM, "out of memory");

@@ -17,6 +17,7 @@ up() {
 }
 expect_code 0 up old "sleep 1d"
 expect_code 0 orlop -p shop exec -T db sh -c 'echo kept >/data/word'
+expect_code 0 orlop snapshot create shop --name before
 dry_run=--dry-run expect_output 0 "shop-db-1 .*db now mounts volume shop_new at /data; its data stays in volume shop_old" up new "sleep 1d"
 # db joins the accepted release with its new volume, and web is rejected.
 out=$(up new 'sh -c false' 2>&1) && fail "the update of web has succeeded"
@@ -24,6 +25,7 @@ expect_match "the warning" "db now mounts volume shop_new at /data; its data sta
 expect_code 0 orlop backup run
 [[ $out != *"not saved"* ]] || fail "$out"
 expect_output 0 '^kept$' plain_restic dump --tag app=shop latest /shop/volume-shop_old/data/word
+expect_output 0 "db will no longer see the data that it now has at /data" orlop restore shop --from before --dry-run
 
 expect_code 0 orlop -p shop down -v
 expect_code 0 up private "sleep 1d" 'x-orlop: {backup: false}'
