@@ -424,24 +424,15 @@ static int try_all(const ProtobufCEnumDescriptor *all, int argc, char **argv) {
 
 /* tenant.sh checks that the schema has no others. */
 static const ProtobufCEnumDescriptor *const method_enums[] = {
-    &orlop__method__descriptor,
-    &orlop__backup_method__descriptor,
-    &orlop__build_method__descriptor,
-    &orlop__data_method__descriptor,
-    &orlop__history_method__descriptor,
-    &orlop__images_method__descriptor,
-    &orlop__pack_method__descriptor,
-    &orlop__preview_method__descriptor,
-    &orlop__problems_method__descriptor,
-    &orlop__programs_method__descriptor,
-    &orlop__sandbox_method__descriptor,
-    &orlop__snapshot_method__descriptor,
-    &orlop__source_method__descriptor,
-    &orlop__sso_method__descriptor,
-    &orlop__syslog_method__descriptor,
-    &orlop__team_method__descriptor,
-    &orlop__traffic_method__descriptor,
-    &orlop__usage_method__descriptor,
+    &orlop__method__descriptor,          &orlop__backup_method__descriptor,
+    &orlop__build_method__descriptor,    &orlop__data_method__descriptor,
+    &orlop__history_method__descriptor,  &orlop__images_method__descriptor,
+    &orlop__pack_method__descriptor,     &orlop__preview_method__descriptor,
+    &orlop__problems_method__descriptor, &orlop__programs_method__descriptor,
+    &orlop__sandbox_method__descriptor,  &orlop__snapshot_method__descriptor,
+    &orlop__source_method__descriptor,   &orlop__sso_method__descriptor,
+    &orlop__syslog_method__descriptor,   &orlop__team_method__descriptor,
+    &orlop__traffic_method__descriptor,  &orlop__usage_method__descriptor,
     &orlop__variable_method__descriptor,
 };
 
