@@ -10,11 +10,11 @@
 #include "snapshot_api.pb-c.h"
 
 static const struct usage restore_usage = {
-    .line = "restore [OPTIONS] [APP|FILE] [SERVICE...]",
-    .summary = "Restore an app, some of its services or one path from SOURCE: the name of a\n"
-               "snapshot, the number of a backup, 'latest' for the newest backup, or an exported\n"
-               "file. The command shows its plan, and asks for confirmation on a terminal. Where\n"
-               "there is room, the replaced data is kept as a snapshot.\n"
+    .line = "restore [OPTIONS] [APP|FILE] [SERVICE...|VOLUME...]",
+    .summary = "Restore an app, some of its services or volumes, or one path from SOURCE: the\n"
+               "name of a snapshot, the number of a backup, 'latest' for the newest backup, or an\n"
+               "exported file. The command shows its plan, and asks for confirmation on a\n"
+               "terminal. Where there is room, the replaced data is kept as a snapshot.\n"
                "\n"
                "'orlop restore --cluster [REPOSITORY]' restores a whole cluster from a backup.\n"
                "'orlop restore FILE' restores only the cluster state, from 'orlop backup state':\n"

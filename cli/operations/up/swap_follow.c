@@ -140,7 +140,7 @@ static void report_memory_resume(const struct swap_watch *w, struct arena *a) {
         print_swap_message(w, now->memories[i]);
 }
 
-static void report_failover(const Orlop__Swap *m) {
+static void report_failover(const char *app, const Orlop__Swap *m) {
     const Orlop__Failover *f = m->failover;
     char from[DURATION_STAMP_MAX], to[DURATION_STAMP_MAX];
     duration_stamp(f->copy_unix_ms * 1000000, from);
@@ -149,7 +149,7 @@ static void report_failover(const Orlop__Swap *m) {
         need(m->kind == ORLOP__SWAP__KIND__MOVE ? mem_strdup("no writes were lost")
              : f->loss_known ? mem_printf("writes from %.19sZ to %.19sZ may be lost", from, to)
                              : mem_printf("writes since %.19sZ may be lost", from));
-    render_message("failover of %s from %s to %s: %s", f->service,
+    render_message("%s: failover of %s from %s to %s: %s", app, f->service,
                    *f->from ? f->from : "a lost disk", f->to, loss);
 }
 
@@ -186,7 +186,7 @@ int swap_follow_restore(struct client *c, char *app, const Orlop__App *before, b
                          ? "; if the old node is down, repeat the command to use the standby copy"
                          : "");
     if (failed && undoes) fprintf(stderr, "%s: undone; its previous files are restored\n", app);
-    if (!r && !failed && m->failover) report_failover(m);
+    if (!r && !failed && m->failover) report_failover(app, m);
     if (!r && m->phase == ORLOP__SWAP__PHASE__STARTING && m->n_services) r = await_services(&w, m);
     if (!r && before) r = await_affected_services(&w, m, before, &a);
     if (m && m->kind == ORLOP__SWAP__KIND__ROLLBACK && !failed && (!r || r == EXIT_DEPLOYMENT))

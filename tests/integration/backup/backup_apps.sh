@@ -49,4 +49,41 @@ case_dry_run_knows_the_quota() {
     eventually '^3145728$' guest exec -T app stat -c %s /data/file
 }
 
+case_volume_that_is_no_longer_mounted() {
+    local advice
+    shop() { orlop -p shop "$@"; }
+    up_with() {
+        shop -f - up <<<"{volumes: {$1: {}}, services: {db: {image: busybox, command: [sleep, inf], stop_signal: SIGKILL,
+            volumes: ['$1:/data'], deploy: {update_config: {monitor: 1ms}}}}}"
+    }
+    expect_code 0 orlop backup setup --schedule "$never" "${repository[@]}" # a restore has paused backups
+    expect_code 0 up_with old
+    expect_code 0 shop exec -T db sh -c 'echo saved >/data/word'
+    expect_code 0 orlop backup run
+    expect_code 0 shop exec -T db sh -c 'echo damaged >/data/word'
+    expect_code 0 up_with new
+    expect_code 0 shop exec -T db sh -c 'echo live >/data/word'
+    local db
+    db=$(orlop inspect shop-db-1 --format '{{.Id}} {{.State.StartedAt}}')
+
+    read -ra advice < <(orlop data ls --format json | jq -r '.[] | select(.name == "shop_old").restore')
+    expect_match "the advice" '^orlop restore shop shop_old --from [0-9]+$' "${advice[*]}"
+    expect_output 0 'volume shop_old' "${advice[@]}"
+    expect "the container" "$db" "$(orlop inspect shop-db-1 --format '{{.Id}} {{.State.StartedAt}}')"
+    expect_output 0 '^live$' shop exec -T db cat /data/word
+    expect_code 0 up_with old
+    expect_output 0 '^saved$' shop exec -T db cat /data/word
+
+    echo "a mounted volume, from a snapshot"
+    expect_code 0 shop snapshot create --name good
+    expect_code 0 shop exec -T db rm /data/word
+    expect_output 5 'no volume db was saved' orlop restore shop shop_old db --from good
+    expect_code 0 orlop restore shop shop_old --from good
+    expect_output 0 '^saved$' shop exec -T db cat /data/word
+
+    echo "while the app is down"
+    expect_code 0 shop down
+    expect_code 0 orlop restore shop shop_old --from good
+    expect_absent "apps" shop orlop app ls -q
+}
 run_cases "$@"

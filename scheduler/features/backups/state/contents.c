@@ -356,12 +356,21 @@ bool contents_are_known(const struct state *s) {
     return !m || (m->record->contents ? !m->record->contents->truncated : !m->record->attempt);
 }
 
+/* The service or volume to restore for E; "": the whole app. */
+static const char *part_to_restore(const struct state *s, const Orlop__DataEntry *e,
+                                   const Orlop__BackupEntry *m) {
+    const char *volume = e->kind == DATA_KIND(VOLUME) ? tenant_bare(e->name) : "";
+    if (m->data_only) return volume;
+    if (!data_deployed_app(s, m->app)) return "";
+
+    /* Restoring more than a volume that the app no longer mounts would overwrite the data that it uses now. */
+    return str_eq(m->app, e->app) && *e->service ? e->service : volume;
+}
+
 void contents_format_restore_command(const struct state *s, const Orlop__DataEntry *e,
                                      const Orlop__BackupEntry *m, char *command) {
     const struct tenant_id owner = tenant_of(m->app);
-    const char *part = m->data_only ? (e->kind == DATA_KIND(VOLUME) ? tenant_bare(e->name) : "")
-                       : str_eq(m->app, e->app) && data_deployed_app(s, e->app) ? e->service
-                                                                                : "";
+    const char *part = part_to_restore(s, e, m);
     snprintf(command, ERR_TEXT_MAX, "orlop%s%s restore %s%s%s --from %" PRIu64,
              owner.set ? " --tenant " : "", owner.name, tenant_bare(m->app), *part ? " " : "", part,
              m->backup);

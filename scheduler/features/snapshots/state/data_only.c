@@ -92,13 +92,13 @@ static bool has_volume(const Orlop__Snap *m, const char *name) {
     return false;
 }
 
-/* If a service and a volume have the same name, --path refers to the service's containers. */
+/* If a service and a volume have the same name, it means the service, unless the copy has only data and there is no --path. */
 bool data_only_args_are_volumes(const struct rollback *b) {
     const struct rollback_options *o = b->options;
     if (!o->n_services) return false;
     if (lacks_definition(b->spec->app)) return true;
     return has_volume(b->snap, o->services[0]) &&
-           (str_empty(o->path) ? b->snap->data_only : !spec_find(b->spec, o->services[0]));
+           (!spec_find(b->spec, o->services[0]) || (b->snap->data_only && str_empty(o->path)));
 }
 
 int data_only_check_volumes(const struct rollback *b, struct err *why) {
@@ -128,7 +128,7 @@ int data_only_plan_restore(struct rollback *b, struct err *why) {
     if (!r && o->n_services && !b->swap->n_fills)
         r = err_say(why, -ENOENT, "the app was down, and no data of %.64s was saved",
                     o->services[0]);
-    if (!b->app && !str_eq(tenant_bare(b->snap->app), DATA_NO_APP))
+    if (!b->app && b->snap->data_only && !str_eq(tenant_bare(b->snap->app), DATA_NO_APP))
         rollback__note(b,
                        "only its data is restored, because the app was down; `orlop up` starts it");
     if (!r) r = data_only_plan_project_files(b);

@@ -342,7 +342,7 @@ static int plan_keep_replica_for_undo(struct rollback *b, const struct task *new
 /* --- services -------------------------------------------------------------------------------- */
 
 static bool restores_only_files(const struct rollback *b) {
-    return !str_empty(b->options->path) || b->snap->data_only;
+    return !str_empty(b->options->path) || b->snap->data_only || b->by_volume;
 }
 
 /* Whether SERVICE gets the snapshot's revision and container files. */
