@@ -88,15 +88,20 @@ class Cell:
         if self.command.undo:  # it fails if the command changed nothing
             self.app.orlop(self.expand(self.command.undo))
 
+    def is_healthy(self):
+        healthy, text = self.app.why()
+        # If a failover has moved db to the only scheduler, this warning is correct.
+        return healthy or self.command.standby and re.findall(r"\[([a-z_.]+)\]", text) == ["standby.no_quorum"]
+
     def converge(self):
         app = self.app
         # Without help first, unless an operator has stopped something or deployed a bad release.
         if not self.command.stops and "down" not in self.command.setup and self.condition != "failed-rollout":
-            eventually(lambda: app.why()[0] and app.replicas() and app.read(), lambda: f"it does not recover: {app.why()[1]}")
+            eventually(lambda: self.is_healthy() and app.replicas() and app.read(), lambda: f"it does not recover: {app.why()[1]}")
         if app.variables["RELEASE"] == "bad":
             app.variables["RELEASE"] = "1"
         eventually(lambda: not app.orlop("up")[0], lambda: f"`up` fails afterwards: {app.orlop('up')}")
-        eventually(lambda: app.why()[0] and app.serves(app.variables["RELEASE"]) and app.write(), lambda: f"it does not converge: {app.why()[1]}")
+        eventually(lambda: self.is_healthy() and app.serves(app.variables["RELEASE"]) and app.write(), lambda: f"it does not converge: {app.why()[1]}")
         kept = set(app.rows) if not self.command.discards else self.first_rows if self.name == "snapshot-rollback" else set()
         eventually(lambda: kept <= app.read(), lambda: f"acknowledged writes are lost: {sorted(kept - app.read())}")
         if "bad" in app.releases:
