@@ -13,7 +13,11 @@ enum {
     DEPLOYER_BUILDS_AS_ROOT = 1 << 1,
     DEPLOYER_APPROVED = 1 << 2, /* an administrator has approved the commit */
     DEPLOYER_PLANS = 1 << 3,    /* the dry run of a promotion, whose images are not stored yet */
+    DEPLOYER_PROMOTES = 1 << 4, /* the first deployment of a promotion, whose user it acts for */
 };
+
+/* Followed by the app, this is the user of a source's requests. No real user's name has a space. */
+#define DEPLOYER_SOURCE_USER "source "
 
 static inline unsigned deployer_source_rights(const struct bus_peer *p) {
     return p->bears && p->role == ROLE_DEPLOYER ? (unsigned) p->id : 0;

@@ -8,9 +8,11 @@
 #include "proto/base/buf.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "scheduler/api/deployer.h"
 #include "scheduler/state/release/app_history.h"
 #include "scheduler/state/release/release.h"
 #include "scheduler/state/release/update.h"
+#include "scheduler/state/rules.h"
 
 enum { TEXT_MAX = 600, SERVICE_NAME_MAX = 64 };
 
@@ -38,23 +40,58 @@ static void describe_rollback(const struct spec *p, char *to, size_t size) {
              *p->author ? " by " : "", p->author);
 }
 
+/* Only sources deploy commits, so any other author has promoted this one. */
+static void describe_commit(const struct spec *p, char *to, size_t size) {
+    const bool is_promoted = *p->author && !str_starts(p->author, DEPLOYER_SOURCE_USER);
+    snprintf(to, size, "revision %" PRIu64 " (commit %.7s by %.60s: %.100s%s%.80s)", p->revision,
+             p->commit->id, p->commit->author, p->commit->subject,
+             is_promoted ? "; promoted by " : "", is_promoted ? p->author : "");
+}
+
 static void describe_release(const struct service *svc, char *to, size_t size) {
     const struct spec *p = release_spec_of(svc->app);
     const struct spec_service *def = spec_find(p, svc->name);
     if (p->cause == SPEC_ROLLBACK)
         describe_rollback(p, to, size);
     else if (p->commit)
-        snprintf(to, size, "revision %" PRIu64 " (commit %.7s by %.60s: %.100s)", p->revision,
-                 p->commit->id, p->commit->author, p->commit->subject);
+        describe_commit(p, to, size);
     else
         snprintf(to, size, "revision %" PRIu64 " (image %.140s%s%.80s)", p->revision,
                  def ? def->def->image : "unknown", *p->author ? ", deployed by " : "", p->author);
 }
 
+/* A release does not test a migration that it leaves unchanged, but may repeat it. NULL: SVC is no active migration. */
+static const struct task *migration_task(const struct service *svc) {
+    const struct task *t = svc->oneoff || svc->removed ? NULL : state_newest(svc, 1);
+    return t && t->def->awaited && t->want == ORLOP__WANT__WANT_RUN && rule_current(t) ? t : NULL;
+}
+
+static bool has_migration_failed(const struct task *t) {
+    const Orlop__TaskState state = t->status.state;
+    return state == ORLOP__TASK_STATE__FAILED || state == ORLOP__TASK_STATE__REJECTED ||
+           (state != ORLOP__TASK_STATE__COMPLETE && t->status.failures);
+}
+
+static const char *find_failed_migration(const struct app *a) {
+    void *svc;
+    for (size_t i = 0; a && map_next(&a->services, &i, NULL, &svc);) {
+        const struct task *t = migration_task(svc);
+        if (t && has_migration_failed(t) && !release_migration_rerun_failed(t))
+            return t->service->name;
+    }
+    return NULL;
+}
+
+static bool is_migrating(const struct service *svc) {
+    const struct task *t = migration_task(svc);
+    return t && !rule_final(t) && !has_migration_failed(t);
+}
+
 static bool is_rollout_in_progress(const struct app *a) {
     void *svc;
     for (size_t i = 0; a && !a->removing && map_next(&a->services, &i, NULL, &svc);)
-        if (update_is_under_way(svc) || release_is_pending_for(svc)) return true;
+        if (update_is_under_way(svc) || release_is_pending_for(svc) || is_migrating(svc))
+            return true;
     return false;
 }
 
@@ -75,13 +112,17 @@ static void free_digest(struct digest *g) {
     mem_free(g);
 }
 
-static void send_digest(struct digests *d, const char *app, digest_send *send, void *ctx) {
+/* FAILED_MIGRATION may be NULL. */
+static void send_digest(struct digests *d, const char *app, const char *failed_migration,
+                        digest_send *send, void *ctx) {
     static char kind[] = "service.update";
     struct digest *g = map_get(&d->apps, app);
     Orlop__Event e = ORLOP__EVENT__INIT;
     struct buf text;
     buf_init(&text, (size_t) 2 * TEXT_MAX);
     format_digest_text(g, &text);
+    if (failed_migration && !*g->failed)
+        buf_printf(&text, ", but its migration %s has failed", failed_migration);
     e.kind = kind;
     e.app = (char *) (uintptr_t) app;
     e.service = g->service;
@@ -121,7 +162,7 @@ int digests_add(struct digests *d, const struct state *s, const Orlop__Event *e,
     struct digest *g = map_get(&d->apps, e->app);
     const bool is_new_release = g && svc && g->revision != release_spec_of(svc->app)->revision;
     if (is_new_release) {
-        send_digest(d, e->app, send, ctx);
+        send_digest(d, e->app, NULL, send, ctx);
         g = NULL;
     }
     if (!g && (!(g = mem_zalloc(sizeof *g)) || map_set(&d->apps, e->app, g) < 0)) {
@@ -148,8 +189,10 @@ int digests_add(struct digests *d, const struct state *s, const Orlop__Event *e,
 
 void digests_flush(struct digests *d, const struct state *s, digest_send *send, void *ctx) {
     const char *app;
-    for (size_t i = 0; map_next(&d->apps, &i, &app, NULL);)
-        if (!is_rollout_in_progress(state_app(s, app))) send_digest(d, app, send, ctx);
+    for (size_t i = 0; map_next(&d->apps, &i, &app, NULL);) {
+        const struct app *a = state_app(s, app);
+        if (!is_rollout_in_progress(a)) send_digest(d, app, find_failed_migration(a), send, ctx);
+    }
 }
 
 void digests_fini(struct digests *d) {
