@@ -11,6 +11,7 @@
 #define PROGRAMS_FOR_BACKUPS "backups"
 #define PROGRAMS_FOR_MICROVMS "micro-VMs"
 #define PROGRAMS_FOR_DNS "DNS challenges"
+#define PROGRAMS_FOR_GIT "Git sources and URLs"
 #define PROGRAMS_FOR_SOPS "encrypted files in Git"
 
 enum { HOST_PROGRAMS_MAX = 32, HOST_PROGRAM_VERSION_MAX = 24, HOST_PROGRAM_TEXT_MAX = 160 };

@@ -49,9 +49,14 @@ static void set_scope_user_from_peer(const struct state *s, const struct bus_pee
     const Orlop__StoredPrincipal *p = peer->bears ? NULL : identities_find(s, peer->name);
     q->source_rights = deployer_source_rights(peer);
     if (q->source_rights) {
-        snprintf(q->user, sizeof q->user, "source %s", peer->issuer);
-        snprintf(q->deploy_app, sizeof q->deploy_app, "%s", peer->issuer);
         const Orlop__StoredSource *source = map_get(&s->sources, peer->issuer);
+        const Orlop__Promotion *promotion =
+            source && q->source_rights & DEPLOYER_PROMOTES ? source->promotion : NULL;
+        if (promotion && *promotion->user)
+            snprintf(q->user, sizeof q->user, "%s", promotion->user);
+        else
+            snprintf(q->user, sizeof q->user, DEPLOYER_SOURCE_USER "%s", peer->issuer);
+        snprintf(q->deploy_app, sizeof q->deploy_app, "%s", peer->issuer);
         q->build = source ? source->settings->build : NULL;
     } else if (t || (p && *users_of_principal(p))) {
         snprintf(q->user, sizeof q->user, "%s", t ? users_of_token(t) : users_of_principal(p));
@@ -95,6 +100,8 @@ void caller_set_request_fields(const struct state *s, const struct scope *q,
         ((Orlop__BuildNode *) (void *) req)->unprivileged = NULL;
     } else if (req->descriptor == &orlop__source_add_request__descriptor) {
         ((Orlop__SourceAddRequest *) (void *) req)->user = user;
+    } else if (req->descriptor == &orlop__source_promote_request__descriptor) {
+        ((Orlop__SourcePromoteRequest *) (void *) req)->user = user;
     } else if (req->descriptor == &orlop__silence_add_request__descriptor) {
         Orlop__Silence *m = ((Orlop__SilenceAddRequest *) (void *) req)->silence;
         if (m) m->user = user;

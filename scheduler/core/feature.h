@@ -80,6 +80,8 @@ struct feature {
     bool (*automatic_recovery)(const struct sched *s, const struct service *svc,
                                char ret[static ERR_TEXT_MAX]);
     void (*cluster_problems)(struct sched *s, const struct problem_sink *to); /* on the leader */
+    /* Adds to FEATURES each PROGRAMS_FOR_* (host_programs.h) that a leader needs in this state. 0 or -ENOMEM. */
+    int (*leader_programs)(const struct state *s, struct strv *features);
     /* On the leader: adds to OUT what TENANT ("": an administrator) may see. 0 or -ENOMEM. */
     int (*cluster_status)(const struct sched *s, const char *tenant, struct arena *a,
                           Orlop__ClusterStatus *out);

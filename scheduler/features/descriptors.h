@@ -17,6 +17,7 @@ extern const struct feature jobs_feature;
 extern const struct feature links_feature;
 extern const struct feature metrics_feature;
 extern const struct feature previews_feature;
+extern const struct feature programs_feature;
 extern const struct feature sandboxes_feature;
 extern const struct feature silences_feature;
 extern const struct feature snapshots_feature;

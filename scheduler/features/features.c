@@ -10,5 +10,5 @@ const struct feature *const sched_features[SCHED_FEATURES_MAX + 1] = {
     &metrics_feature, &webhooks_feature, &backups_feature,   &verify_feature,    &traffic_feature,
     &canary_feature,  &data_feature,     &links_feature,     &standby_feature,   &sandboxes_feature,
     &usage_feature,   &silences_feature, &sources_feature,   &variables_feature, &previews_feature,
-    &sso_feature,     &syslog_feature,   &history_feature,   &audit_feature,
+    &sso_feature,     &syslog_feature,   &history_feature,   &audit_feature,     &programs_feature,
 };

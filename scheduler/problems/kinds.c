@@ -137,4 +137,6 @@ const struct problem_def problem_defs[PROBLEM__KINDS] = {
     [PROBLEM_SYSLOG_FAILING] =
         {"node.syslog_failing", PROBLEM_WARNING,
          "check the syslog server and its certificates; see `orlop syslog status`"},
+    [PROBLEM_PROGRAM_MISSING] = {"scheduler.program_missing", PROBLEM_WARNING,
+                                 "install it on NODE; `orlop doctor` there says how"},
 };

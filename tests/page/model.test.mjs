@@ -141,6 +141,9 @@ test("promotions stay within a repository, and go to production first", () => {
   const offered = (app) => promotionsOf(app, sources).map((p) => `${p.from_app}>${p.app}`);
   assert.deepEqual(offered("staging"), ["staging>prod", "staging>test", "prod>staging"]);
   assert.deepEqual([offered("prod")[0], offered("blog"), offered("other")], ["staging>prod", [], []]);
+
+  sources[3].state = "changed";
+  assert.deepEqual(offered("blog"), ["blog>blog"]);
 });
 
 test("a step that was not measured is a gap, not zero", () => {

@@ -77,9 +77,8 @@ static int check_can_deploy(const char *app, const Orlop__SourceInfo *source) {
     if (str_eq(source->state, "changed"))
         return cli_fail(EXIT_FAILED,
                         "nothing was saved: --deploy would deploy the source's commit over a "
-                        "manual change: %s. Omit "
-                        "it; 'orlop source sync %s --redeploy' does that on purpose",
-                        render_printable(source->detail), app);
+                        "manual change: %s. Omit it to see the alternatives",
+                        render_printable(source->detail));
     return 0;
 }
 
@@ -107,9 +106,10 @@ static int write_change(struct cli *cli, const struct usage *usage, Orlop__Varia
 
     if (deploys) return redeploy_source(c, q->app);
     if (source && str_eq(source->state, "changed"))
-        render_message("Saved for the next commit. 'orlop source sync %s --redeploy' would also "
-                       "undo a manual change: %s.",
-                       q->app, render_printable(source->detail));
+        render_message("Saved for the next commit. Note: %s.\n"
+                       "To deploy now and keep a rollback: orlop promote %s %s\n"
+                       "To deploy now and undo the manual change: orlop source sync %s --redeploy",
+                       render_printable(source->detail), q->app, q->app, q->app);
     else if (source)
         render_message("Saved for the next commit. To deploy now: orlop source sync %s --redeploy",
                        q->app);

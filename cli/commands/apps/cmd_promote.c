@@ -16,7 +16,9 @@ static const struct usage usage = {
     .line = "promote [OPTIONS] FROM TO",
     .summary = "Deploy the commit and images that app FROM has accepted to app TO, with TO's own\n"
                "variables, routes and data. Nothing is built. TO needs a Git source. Shows the\n"
-               "difference first, and on a terminal asks before it goes on.",
+               "difference first, and on a terminal asks before it goes on.\n"
+               "\n"
+               "If FROM is TO, this deploys its current variables without undoing a rollback.",
     .examples = "orlop promote staging shop --dry-run\n"
                 "orlop promote staging shop",
     .min = 2,
@@ -63,7 +65,7 @@ static int show_plan(struct client *c, Orlop__SourcePromoteRequest *q) {
     if (plan->commit) print_commit("Commit:", plan->commit);
     if (plan->current) print_commit("Replaces:", plan->current);
     print_changes(plan->changes);
-    warn_unless_current(c, q->from_app);
+    if (!str_eq(q->from_app, q->app)) warn_unless_current(c, q->from_app);
     if (!*plan->error) return 0;
 
     const bool needs_approval = strstr(plan->error, SOURCE_NEEDS_APPROVAL);

@@ -164,16 +164,21 @@ int source_wait_for_release(struct client *c, Orlop__SourceInfo *m, uint32_t tim
         return cli_fail(EXIT_DEPLOYMENT, "%s has no commit to wait for", m->app);
 
     const char *id = m->last->commit->id;
-    if (str_eq(m->state, "changed"))
+    const bool is_changed = str_eq(m->state, "changed");
+    if (is_changed && !m->attempted)
         return cli_fail(EXIT_DEPLOYMENT, "%s is not as commit %.7s defines it: %s", m->app, id,
                         render_printable(m->detail));
 
+    /* A service that was stopped by hand stays stopped. The others still roll out, and may fail. */
     const int r = deploy_follow(c, &(struct deploy){.app = m->app,
                                                     .timeout_s = timeout_s,
                                                     .updates = true,
-                                                    .starts = true,
+                                                    .starts = !is_changed,
                                                     .revision = m->last->revision});
     if (r) return r;
+    if (is_changed)
+        return cli_fail(EXIT_DEPLOYMENT, "commit %.7s of %s is deployed, but %s", id, m->app,
+                        render_printable(m->detail));
     if (str_eq(m->state, "rollout-failed"))
         return cli_fail(EXIT_DEPLOYMENT, "commit %.7s of %s does not serve: %s", id, m->app,
                         render_printable(m->detail));

@@ -93,6 +93,7 @@ bool decrypt_serve_request(struct source_worker *w, int channel) {
     struct err response = {0};
     auto_fd int in = -1, out = -1;
     if (helper_recv(channel, &q, sizeof q, &in) <= 0 || in < 0) return false;
+    w->has_encrypted_files = true;
     q.input_type[sizeof q.input_type - 1] = q.output_type[sizeof q.output_type - 1] = '\0';
     out = memfd_create("decrypted", MFD_CLOEXEC);
     if (out < 0)

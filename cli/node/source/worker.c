@@ -151,6 +151,7 @@ static int deploy(struct source_worker *w, Orlop__SourceResult *result, struct e
     auto_free char *log = redacted_log(w, false);
     run->log = need(arena_strdup(&w->arena, log));
     run->variables_idx = w->job->variables ? w->job->variables->changed_idx : 0;
+    run->has_encrypted_files = w->has_encrypted_files;
     if (w->job->promotion) {
         run->promoted_from = w->job->promotion->from_app;
         run->promoted_revision = w->job->promotion->from_revision;

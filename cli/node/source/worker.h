@@ -21,6 +21,7 @@ struct source_worker {
     Orlop__Commit *commit;   /* of a deployment; NULL in a poll */
     int64_t progress_due_ms; /* monotonic: when to publish the log's new output; 0: there is none */
     struct unavailable unavailable;
+    bool has_encrypted_files;
 };
 
 /* Runs J with its errors, and its output unless J sets that, going to the log. While it runs, SERVE (may be NULL) is called

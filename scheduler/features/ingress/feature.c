@@ -3,6 +3,7 @@
 
 #include "certificates.h"
 #include "own_routes.h"
+#include "proto/platform/host_programs.h"
 #include "proto/validate/route_options.h"
 #include "route_status.h"
 #include "scheduler/api/why.h"
@@ -206,6 +207,10 @@ static const struct method_binding methods[] = {
     {0},
 };
 
+static int list_programs_of_certificates(const struct state *s, struct strv *features) {
+    return ingress_settings(s)->routing->acme_dns ? strv_add(features, PROGRAMS_FOR_DNS) : 0;
+}
+
 const struct feature ingress_feature = {
     .methods = methods,
     .data_size = sizeof(struct certificates),
@@ -214,6 +219,7 @@ const struct feature ingress_feature = {
     .service_progress = add_route_status_notes,
     .app_problems = report_app_route_problems,
     .cluster_problems = report_cluster_problems,
+    .leader_programs = list_programs_of_certificates,
     .published_http = own_routes_describe_listeners,
     .why_service = explain_routes,
     .view_version = view_proxy_version,

@@ -9,6 +9,7 @@
 #include "proto/codec/list_limit.h"
 #include "proto/model/preview.h"
 #include "proto/model/state_version.h"
+#include "proto/platform/host_programs.h"
 #include "proto/platform/os.h"
 #include "proto/validate/source_settings.h"
 #include "scheduler/api/write.h"
@@ -282,6 +283,24 @@ static void report_all_source_problems(struct sched *s, const struct problem_sin
                 (struct limit_usage){map_len(&s->state.sources), sources_max(&s->state)});
 }
 
+/* A commit can be rejected before its files are read, so every retained run counts until one has been deployed. */
+static bool has_encrypted_files(const Orlop__StoredSource *m) {
+    for (size_t i = 0; i < m->n_runs; i++) {
+        if (m->runs[i]->has_encrypted_files) return true;
+        if (!source_run_is_rejected(m->runs[i])) break;
+    }
+    return false;
+}
+
+static int list_programs_of_sources(const struct state *s, struct strv *features) {
+    const Orlop__StoredSource *m;
+    if (!map_len(&s->sources)) return 0;
+    if (strv_add(features, PROGRAMS_FOR_GIT) < 0) return -ENOMEM;
+    for (size_t i = 0; (m = rows_next(&s->sources, &i));)
+        if (has_encrypted_files(m)) return strv_add(features, PROGRAMS_FOR_SOPS);
+    return 0;
+}
+
 static void tick_sources(struct sched *s, bool may_plan) {
     poller_tick(s, may_plan);
     pull_requests_tick(s, may_plan);
@@ -316,4 +335,5 @@ const struct feature sources_feature = {
     .tick = tick_sources,
     .preview_errors = pull_requests_list_errors,
     .cluster_problems = report_all_source_problems,
+    .leader_programs = list_programs_of_sources,
 };

@@ -60,8 +60,10 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *stream,
 static unsigned worker_rights(const struct source_job_options *o) {
     const bool builds = o->source->settings->allow_build && !o->promotion;
     const bool is_approved = *o->approved || (o->promotion && o->promotion->approved);
-    return DEPLOYER_SOURCE | (builds ? DEPLOYER_BUILDS_AS_ROOT : 0U) |
-           (is_approved ? DEPLOYER_APPROVED : 0U) | (o->dry_run ? DEPLOYER_PLANS : 0U);
+    const bool promotes = o->promotion && !o->dry_run && !*o->source->handled;
+    return DEPLOYER_SOURCE | (promotes ? DEPLOYER_PROMOTES : 0U) |
+           (builds ? DEPLOYER_BUILDS_AS_ROOT : 0U) | (is_approved ? DEPLOYER_APPROVED : 0U) |
+           (o->dry_run ? DEPLOYER_PLANS : 0U);
 }
 
 static const char *socket_suffix(const struct source_job_options *o) {

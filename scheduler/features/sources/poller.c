@@ -2,6 +2,7 @@
 #include "poller.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <sys/param.h>
 
@@ -141,6 +142,10 @@ static void describe_serving_commit(const struct state *s, const Orlop__StoredSo
             detail, ERR_TEXT_MAX,
             "encrypted values differ from their unencrypted reading; see `orlop source logs %s`",
             app);
+    else if (str_eq(m->runs[0]->promoted_from, app))
+        snprintf(detail, ERR_TEXT_MAX, "it keeps the commit of revision %" PRIu64 " until %s",
+                 m->runs[0]->promoted_revision,
+                 m->settings->promote_only ? "the next promotion" : "the next push");
     else if (*m->runs[0]->promoted_from)
         snprintf(detail, ERR_TEXT_MAX, "promoted from %s", m->runs[0]->promoted_from);
 }
@@ -473,6 +478,7 @@ static void on_deployed(void *ctx, Orlop__SourceResult *result) {
     if (w->sched->state.rules < RULES_SOURCE_REPORTS) {
         result->run->n_errors = result->run->n_missing_variables = result->run->n_builds = 0;
         result->run->needs_approval = result->run->has_stale_image = false;
+        result->run->has_encrypted_files = false;
     }
     log_info("source.run", "app=%s commit=%s result=%s", w->app, w->head, result->run->result);
     propose_source_progress(w, result, on_run_logged);

@@ -92,8 +92,6 @@ static int find_release_to_promote(const struct state *s, const Orlop__SourcePro
                                    const struct spec **ret, const Orlop__Commit **ret_commit,
                                    struct err *why) {
     const struct app *from = state_app(s, r->from_app);
-    if (str_eq(r->from_app, r->app))
-        return err_say(why, -EINVAL, "an app cannot be promoted to itself");
     if (!from) return err_say(why, -ENOENT, "app %.64s is not deployed", r->from_app);
     if (!(*ret = accepted_revision(from)))
         return err_say(why, -ESTALE, "%s has no accepted release; see `orlop app history %s`",
@@ -130,6 +128,7 @@ static int make_promotion(struct sched *s, const Orlop__SourcePromoteRequest *r,
     ret->from_revision = release->revision;
     ret->commit = (*ret_commit)->id;
     ret->approved = r->approve;
+    ret->user = r->user;
     ret->replaces = poller_commit_of_ref(s, sources_find(&s->state, r->app));
     return list_images(release->app, a, ret) ? 0 : err_say(why, -ENOMEM, "out of memory");
 }

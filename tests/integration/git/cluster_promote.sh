@@ -42,6 +42,7 @@ add() { ask source add "$1" "$url" --token "$test_dir/token" --every 1h "${@:2}"
 page() { curl -sS -m 60 -H "Host: $1.test" "http://$(address "$at")/"; }
 setting() { ask -p "$1" exec -T web sh -c "echo \$$2"; }
 digests() { ask inspect "$1-web-1" "$1-db-1" --format '{{.Image}}' | xargs; }
+newest_author() { ask app history shop --format json | jq -r 'max_by(.revision).user'; }
 state() { ask source ls --format json | jq -r "if type == \"array\" then .[] else . end | select(.app == \"$1\") | .state + \" \" + .detail"; }
 
 echo "== staging"
@@ -61,7 +62,7 @@ expect_output 0 "nothing is deployed until" add shop --promote-only
 expect_match "the state" '^waiting .*orlop promote' "$(state shop)"
 expect_output 1 'nothing was promoted to shop yet' ask source sync shop --redeploy
 expect_output 5 'app nowhere is not deployed' ask promote nowhere shop
-expect_output 1 'to itself' ask promote shop shop
+expect_output 5 'app shop is not deployed' ask promote shop shop
 expect_output 3 'GREETING|HOST|NODE' ask promote staging shop
 expect_match "the state after a refusal" '^waiting' "$(state shop)"
 
@@ -75,6 +76,7 @@ expect "the page" "$(page staging)" "$(page shop)"
 expect "the variable" welcome "$(setting shop GREETING)"
 expect "the state" "current promoted from staging" "$(state shop)"
 expect_output 0 'source-promote .*app=shop from_app=staging' ask audit
+expect "who has promoted" root "$(newest_author)"
 expect_code 0 ask -p shop exec -T db sh -c 'echo orders >/data/file'
 old_page=$(page shop)
 
@@ -86,6 +88,7 @@ expect_output 0 'no new commit' ask source sync shop
 expect_code 0 ask -p shop env set GREETING=hello
 expect_code 0 ask source sync shop --redeploy --wait
 eventually '^hello$' setting shop GREETING
+expect "who has redeployed" "source shop" "$(newest_author)"
 expect "the page after a redeployment" "$old_page" "$(page shop)"
 
 echo "== staging rejects a release, and the node that built the accepted one dies"
@@ -109,6 +112,11 @@ echo "== a change of variables does not undo a rollback"
 expect_code 0 ask -p shop app rollback
 expect_output 1 'over a manual change' ask -p shop env set GREETING=again --deploy
 eventually "^$old_page\$" page shop
+expect_output 0 'keep a rollback: orlop promote shop shop' ask -p shop env set GREETING=again
+expect_output 0 "commit ${first:0:7} serves" ask promote shop shop
+eventually '^again$' setting shop GREETING
+expect "the page with the new variable" "$old_page" "$(page shop)"
+expect_match "the state" '^current it keeps the commit of revision [0-9]+ until the next promotion' "$(state shop)"
 
 echo "== a source that follows a branch keeps a promotion until its next commit"
 expect_code 0 git push origin "$first:refs/heads/production"

@@ -4,7 +4,10 @@
 . "$(dirname "$0")/../../lib/node.sh"
 # shellcheck source=tests/lib/gitea.sh
 . "$test_root/tests/lib/gitea.sh"
-test_cleanup() { gitea_stop; }
+test_cleanup() {
+    [ ! -e "$test_dir/receiver.pid" ] || kill "$(<"$test_dir/receiver.pid")"
+    gitea_stop
+}
 gitea_start 127.0.0.1
 node_start >/dev/null
 import busybox
@@ -55,5 +58,29 @@ case_new_volume_is_migrated() {
     compose 2 new && deploy staging
     eventually '^table$' schema staging
     expect "the new schema" table "$(schema staging)"
+}
+
+case_service_that_was_stopped_by_hand() {
+    start quiet
+    expect_code 0 orlop -p quiet stop web
+    compose 2 new && push "another volume"
+    expect_output 6 "is deployed, but service web was stopped by hand" orlop source sync quiet --wait
+    expect "the schema as soon as the command has ended" table "$(schema quiet)"
+
+    compose 3 newer && sed -i 's/until nc db.*done"/exit 3"/' compose.yaml && push "a migration that fails"
+    expect_output 6 "migrate.*exited with code 3" orlop source sync quiet --wait
+}
+
+case_chat_waits_for_a_repeated_migration() {
+    repository told && compose 1 old
+    sed -i 's/echo table >>.data.schema; echo done/echo $$STATE/; s/volumes: \["old/environment: {STATE: done}, &/' compose.yaml
+    sed -i 's/until nc db.*done"/until s=$$(nc db 5432); do sleep 0.1; done; sleep 2; test $$s = done"/' compose.yaml
+    push first && add_approved told && serves told 1
+    "$test_root/tests/integration/monitoring/webhooks.py" 127.0.0.1 8000 "$test_dir" >"$test_dir/receiver" &
+    echo $! >"$test_dir/receiver.pid"
+    expect_code 0 orlop webhook add team http://127.0.0.1:8000/team --payload slack --kind service.update
+
+    sed -i 's/STATE: done/STATE: broken/' compose.yaml && deploy told
+    eventually "told/db: revision 2 .*: done, but its migration migrate has failed$" jq -r .text "$test_dir/team.chat"
 }
 run_cases "$@"

@@ -37,6 +37,9 @@ function Warning({ source }: { source?: SourceInfo }) {
   return <p class="notice warn">{`The source of ${app} is in the state ${state}${detail && `: ${detail}`}`}</p>;
 }
 
+const choiceText = (from: string, to: string) =>
+  from === to ? `Keep the release of ${to}, with its current variables` : `From ${from} to ${to}`;
+
 function Fields({ choices, sources }: { choices: Promotion[]; sources: SourceInfo[] }) {
   const [chosen, setChosen] = useState(0);
   const [approve, setApprove] = useState(false);
@@ -49,11 +52,13 @@ function Fields({ choices, sources }: { choices: Promotion[]; sources: SourceInf
         Apps
         <select name="choice" value={chosen} onChange={(event) => setChosen(Number(event.currentTarget.value))}>
           {choices.map(({ from_app, app }, i) => (
-            <option key={i} value={i}>{`From ${from_app} to ${app}`}</option>
+            <option key={i} value={i}>
+              {choiceText(from_app, app)}
+            </option>
           ))}
         </select>
       </label>
-      <Warning source={sources.find(({ app }) => app === request.from_app)} />
+      <Warning source={sources.find(({ app }) => app === request.from_app && app !== request.app)} />
       <Failure error={error} />
       {answer ? <Plan plan={answer} app={request.app ?? ""} /> : !error && <p class="muted">Planning the promotion…</p>}
       {isAdmin() && (approve || answer?.error) && (

@@ -43,7 +43,8 @@ const redeploy = (app: string): Action => ({
   verb: "Redeploy",
   subject: app,
   app,
-  question: "The source deploys its commit again, with the current variables. This undoes a rollback or scaling.",
+  question:
+    "The source deploys its commit again, with the current variables. This undoes a rollback or scaling; Promote can keep a rollback.",
   run: async () => deployInBackground({ app, redeploy: true }),
 });
 
