@@ -542,6 +542,11 @@ static const struct app *joined_app(const struct state *s, const struct app *a) 
             if (value && ((struct network *) value)->app == a) return svc->app;
         }
     }
+    list_each (it, &a->networks) {
+        const struct app *user =
+            net_find_undecided_user(s, list_entry(it, struct network, app_link));
+        if (user) return user;
+    }
     return NULL;
 }
 
@@ -666,7 +671,7 @@ static int delete_networks(struct state *s, struct app *a, struct buf *kept) {
     list_each_safe (it, &a->networks) {
         struct network *n = list_entry(it, struct network, app_link);
         bool left = (a->leave_networks || n->n_users) && !n->retired;
-        const struct app *user = left ? net_find_app_using(s, n, a) : NULL;
+        const struct app *user = left ? net_find_app_using(s, n, a) : net_find_undecided_user(s, n);
         if (user)
             buf_printf(kept, "%snetwork %s is kept: app %s is joined to it", kept->len ? "; " : "",
                        n->name, tenant_bare(user->name));

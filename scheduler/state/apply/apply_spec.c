@@ -94,19 +94,31 @@ static int check_network(const struct state *s, const struct app *a, const struc
     return net_subnet_free(s, subnet, prefix_len, p->app->tenant, why);
 }
 
-/* A network that another app has joined may not go away. */
+static int refuse_network_change(const struct network *n, const struct app *user, struct err *why) {
+    return err_say(why, -EBUSY, "network %s cannot change: app %s is joined to it", n->name,
+                   tenant_bare(user->name));
+}
+
+static bool keeps_network(const struct state *s, const struct spec *p, const struct network *n) {
+    const Orlop__Network *def = spec_network(p, n->key);
+    return def && !def->external && net_is_compatible(s, n, def);
+}
+
+/* A network that another app has joined, or would return to, may not go away. */
 static int check_joined(const struct state *s, const struct app *a, const struct spec *p,
                         struct err *why) {
     list_each (it, &s->services_changed) {
         const struct service *svc = list_entry(it, struct service, changed);
         for (size_t i = 0; svc->app != a && i < svc->n_vips; i++) {
             const struct network *n = state_network(s, svc->vips[i].network);
-            if (!n || n->app != a || n->retired) continue;
-            const Orlop__Network *def = spec_network(p, n->key);
-            if (!def || def->external || !net_is_compatible(s, n, def))
-                return err_say(why, -EBUSY, "network %s cannot change: app %s is joined to it",
-                               n->name, tenant_bare(svc->app->name));
+            if (n && n->app == a && !n->retired && !keeps_network(s, p, n))
+                return refuse_network_change(n, svc->app, why);
         }
+    }
+    list_each (it, &a->networks) {
+        const struct network *n = list_entry(it, struct network, app_link);
+        const struct app *user = keeps_network(s, p, n) ? NULL : net_find_undecided_user(s, n);
+        if (user) return refuse_network_change(n, user, why);
     }
     return 0;
 }

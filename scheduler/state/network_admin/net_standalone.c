@@ -53,6 +53,15 @@ const struct app *net_find_app_using(const struct state *s, const struct network
     return NULL;
 }
 
+const struct app *net_find_undecided_user(const struct state *s, const struct network *n) {
+    void *value;
+    for (size_t i = 0; !n->retired && map_next(&s->apps, &i, NULL, &value);) {
+        const struct app *a = value;
+        if (a != n->app && a->release.candidate && net_is_used(n, a)) return a;
+    }
+    return NULL;
+}
+
 /* --- stopped standalone containers ----------------------------------------------------------- */
 
 /* The service of A if it is a standalone container, which can outlive its networks; otherwise NULL. */

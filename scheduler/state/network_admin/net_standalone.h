@@ -36,6 +36,8 @@ bool net_is_used(const struct network *n, const struct app *a);
 /* An app, not BUT (may be NULL), that uses N; NULL = none. */
 const struct app *net_find_app_using(const struct state *s, const struct network *n,
                                      const struct app *but);
+/* An app other than N's own that has a candidate, and needs N now or after the decision on it. It may have no address there. */
+const struct app *net_find_undecided_user(const struct state *s, const struct network *n);
 
 /* Keeps N for other apps when its own is removed. A retired network is deleted with its last user. */
 must_use int net_detach_from_app(struct state *s, struct network *n);
