@@ -175,6 +175,14 @@ static bool publishes_ports(const struct service *svc) {
     return false;
 }
 
+/* A service that is being removed can hold a reservation without being in the network. Views do not follow those. */
+static bool has_member_with_static_address(const struct network *n) {
+    const struct service *owner;
+    for (size_t i = 0; (owner = index_next(&n->reserved, &i));)
+        if (index_get(&n->services, owner->id)) return true;
+    return false;
+}
+
 static bool concerns_all_nodes(const struct state *s, const struct network *n) {
     /* A node isolates the whole pool. It would take an unknown subnet outside it for the internet. */
     if (!value_subnets_overlap(n->subnet, n->prefix_len, s->pools.networks, s->pools.networks_len))
@@ -182,7 +190,7 @@ static bool concerns_all_nodes(const struct state *s, const struct network *n) {
     /* Nodes report their IPv6 addresses, which tenants must not reach, only if they know such a network. */
     if (n->ipv6) return true;
     /* Any container's `dns` may name a static address. */
-    if (n->reserved.n) return true;
+    if (has_member_with_static_address(n)) return true;
 
     /* Every node serves every published port. */
     const struct service *svc;

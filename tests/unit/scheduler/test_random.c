@@ -190,6 +190,8 @@ static void test_after_any_verbs_everything_can_be_removed(void **state) {
     run(random_verbs, VERBS_SEEDS);
     /* During a restore, a replica without data on a drained node is offered that node. */
     run_seed(random_verbs, 8398, false);
+    /* The removal of an app reserves an address in a network that has no services. */
+    run_seed(random_verbs, 3659, false);
 }
 
 int main(void) {
