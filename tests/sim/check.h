@@ -171,6 +171,7 @@ struct check_held {
 };
 void check_agent_starts(const struct agent *a);
 void check_agent_step(void);
+bool check_agent_fences(const char *task);     /* it has decided to stop it for its lease */
 bool check_agent_forces(const char *task);     /* its drain took too long */
 bool check_agent_noted_halt(const char *task); /* that its end is the node's */
 bool check_agent_has(const char *task);

@@ -63,6 +63,11 @@ bool check_agent_forces(const char *task) {
     return !t || str_starts(t->reason, "forced");
 }
 
+bool check_agent_fences(const char *task) {
+    const struct task *t = sim_agent ? rec_task(&sim_agent->core.rec, task) : NULL;
+    return t && t->run.fenced;
+}
+
 bool check_agent_noted_halt(const char *task) {
     const struct astore_task *t = sim_agent ? astore_task(sim_agent->core.store, task) : NULL;
     return t && t->last.halted;

@@ -179,7 +179,8 @@ void check_ended(const struct sandbox *s) {
     struct check_attempt *a = attempt_of(s);
     struct check_task *t = check_task(s->task);
     if (sim.standby) check_writer_ends(s);
-    t->fenced = t->alone && (a->told || s->wait_status == SIGKILL);
+    /* A process may end by itself while the signal is on its way, which the agent cannot tell from obeying it. */
+    t->fenced = t->alone && (a->told || s->wait_status == SIGKILL || check_agent_fences(s->task));
     a->ended = true;
     a->wait_status = s->wait_status;
     sim_say("end %s %s attempt %s", s->service, s->task, attempt_key(s->boot, s->attempt, key));
