@@ -357,6 +357,14 @@ static bool ended_before_rollback(const struct task *t) {
            t->ended_ms <= u->since_ms;
 }
 
+/* As judged(), but without failures from before a rollback. The replica that such a task was to replace may still run. */
+static const struct task *judged_in_phase(const struct task *newest, const struct wish *w) {
+    const struct task *t = judged(newest, w);
+    while (t && ended_before_rollback(t))
+        t = state_version_at_least(w->svc, RULES_STORED_RELEASE) ? judged(t->older, w) : NULL;
+    return t;
+}
+
 static bool has_outdated(const struct task *t, const struct wish *w) {
     while (t && !(rule_lives(t) && !rule_is_as(t, w->def))) t = t->older;
     return t;
@@ -383,8 +391,7 @@ void update_count(const struct state *s, const struct service *svc, int64_t now_
     for (uint32_t slot = 1; slot < svc->n_slots; slot++) {
         const struct task *newest = svc->newest[slot];
         if (!newest || !rule_desires(&wish, slot)) continue;
-        const struct task *t = judged(newest, &wish);
-        if (t && ended_before_rollback(t)) t = NULL;
+        const struct task *t = judged_in_phase(newest, &wish);
         bool done = is_away(newest);
         ret->away += done && !spec_is_global(newest->def); /* rule_active has not counted those */
         if (t && update_is_stable(t, now_ms, &ret->wake_ms)) {
@@ -423,8 +430,8 @@ static bool tolerates_failures(const struct service *svc) {
 bool update_slot_raises_budget(const struct state *s, const struct task *newest, int64_t now_ms) {
     if (!tolerates_failures(newest->service)) return false;
     const struct wish wish = rule_desired(newest->service);
-    const struct task *t = judged(newest, &wish);
-    return t && !ended_before_rollback(t) && has_failed(s, t, now_ms);
+    const struct task *t = judged_in_phase(newest, &wish);
+    return t && has_failed(s, t, now_ms);
 }
 
 uint64_t update_budget(const struct state *s, const struct service *svc, int64_t now_ms,
