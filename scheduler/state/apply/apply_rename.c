@@ -77,10 +77,10 @@ static int switch_to_renamed_revision(struct state *s, struct app *a, struct ser
     }
     a->spec = spec_ref(p);
     derived_index_container_names(a, p);
-    apply__update_quota_usage(a);
     const int r = legacy_applies(a) ? legacy_record_revision(a, old) : apply__record_edit(a, p);
     spec_unref(old);
     app_history_trim(a);
+    apply__update_quota_usage(a);
     return r;
 }
 

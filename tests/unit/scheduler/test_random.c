@@ -192,6 +192,8 @@ static void test_after_any_verbs_everything_can_be_removed(void **state) {
     run_seed(random_verbs, 8398, false);
     /* The removal of an app reserves an address in a network that has no services. */
     run_seed(random_verbs, 3659, false);
+    /* A rename adds a revision, which the cached size of all manifests must include. */
+    run_seed(random_verbs, 1386, false);
 }
 
 int main(void) {
