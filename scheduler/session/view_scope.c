@@ -107,6 +107,39 @@ static bool recount_apps(struct review *r) {
     return r->scope->apps.n < before;
 }
 
+/* --- the node's one-offs --------------------------------------------------------------------- */
+
+static bool has_changed_oneoff(const struct review *r) {
+    const struct list *head = &r->q->node->tasks;
+    for (const struct list *it = head->prev; it != head; it = it->prev) {
+        const struct task *t = list_entry(it, struct task, node_link);
+        if (t->ver <= r->q->since) break;
+        if (t->service->oneoff) return true;
+    }
+    return false;
+}
+
+static void add_networks_of_oneoffs(struct review *r) {
+    const void *id;
+    for (size_t i = 0; (id = index_next(&r->scope->oneoff_networks, &i));)
+        add_candidate(r, (uint32_t) (uintptr_t) id);
+}
+
+/* Both the networks that they have left and those that they are in become candidates. */
+static void recount_oneoff_networks(struct review *r) {
+    add_networks_of_oneoffs(r);
+    index_fini(&r->scope->oneoff_networks);
+    list_each (it, &r->q->node->tasks) {
+        const struct task *t = list_entry(it, struct task, node_link);
+        for (size_t i = 0; t->service->oneoff && i < t->n_addresses; i++) {
+            const uint32_t id = t->addresses[i].network;
+            if (index_set(&r->scope->oneoff_networks, id, (void *) (uintptr_t) id) < 0)
+                r->error = -ENOMEM;
+        }
+    }
+    add_networks_of_oneoffs(r);
+}
+
 /* --- the decision ---------------------------------------------------------------------------- */
 
 static void collect_candidates(struct review *r) {
@@ -117,6 +150,7 @@ static void collect_candidates(struct review *r) {
 
     if (r->q->full || scope->has_all != had_all) {
         (void) recount_apps(r);
+        recount_oneoff_networks(r);
         add_all_networks(r);
         return;
     }
@@ -126,12 +160,15 @@ static void collect_candidates(struct review *r) {
     add_networks_of_changed_services(r);
     add_networks_that_services_left(r);
     add_apps_of_changed_tasks(r);
-    if (has_lost_a_task(r) && recount_apps(r)) add_networks_in_scope(r);
+    const bool has_lost = has_lost_a_task(r);
+    if (has_lost && recount_apps(r)) add_networks_in_scope(r);
+    if (has_lost || has_changed_oneoff(r)) recount_oneoff_networks(r);
 }
 
 static bool is_needed(const struct review *r, const struct network *n) {
     const struct service *svc;
     if (r->scope->has_all || view_shared_concerns_all_nodes(r->q->shared, r->s, n)) return true;
+    if (index_get(&r->scope->oneoff_networks, n->id)) return true;
     for (size_t i = 0; (svc = index_next(&n->services, &i));)
         if (has_app(&r->scope->apps, svc->app)) return true;
     return false;

@@ -4,6 +4,7 @@
  * A node needs a network
  * - if it has a task of an app with a service in that network. The whole app counts, because a task waits for its
  *   dependencies on any network. So do finished tasks, which spares the node of a recurring job the network's setup;
+ * - if a one-off container on it has an address there. Every service of its app may have left the network since;
  * - if the network concerns all nodes: view_shared_concerns_all_nodes();
  * - if it runs the ingress proxy, or is the only node.
  *
@@ -15,8 +16,9 @@
 
 /* Of one session. Starts zeroed. */
 struct view_scope {
-    struct index networks; /* the set of network IDs that the node has */
-    struct index apps;     /* the set of addresses of the apps that have a task on it */
+    struct index networks;        /* the set of network IDs that the node has */
+    struct index apps;            /* the set of addresses of the apps that have a task on it */
+    struct index oneoff_networks; /* the set of IDs of the networks of its one-off containers */
     bool has_all;
     bool has_run_proxy; /* a proxy that is stopping still completes its requests */
 };
@@ -24,6 +26,7 @@ struct view_scope {
 static inline void view_scope_fini(struct view_scope *scope) {
     index_fini(&scope->networks);
     index_fini(&scope->apps);
+    index_fini(&scope->oneoff_networks);
     *scope = (struct view_scope){0};
 }
 
