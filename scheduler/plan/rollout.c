@@ -19,6 +19,7 @@
 #include "preempt.h"
 #include "scheduler/state/data/data_inventory.h"
 #include "scheduler/state/release/canary.h"
+#include "scheduler/state/release/candidate.h"
 #include "scheduler/state/release/rules_update.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
@@ -44,8 +45,10 @@ static bool must_block(const struct work *w, const struct update_count *c) {
            !svc->held && (!c->on_trial || needs_replacement(w));
 }
 
+/* The gate does not tell that the candidate has failed, because it lets the fallback start. */
 static bool may_resume(const struct work *w) {
-    return w->svc->update.fallback &&
+    const struct candidate *candidate = w->svc->app->release.candidate;
+    return w->svc->update.fallback && !(candidate && candidate->failed) &&
            gate_check_with(&w->p->gates, w->p->s, w->svc, update_target(w->svc), NULL) == GATE_OPEN;
 }
 
