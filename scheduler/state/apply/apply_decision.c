@@ -61,12 +61,18 @@ static int accept_service(const struct install *how, const struct service_change
     return c->edited;
 }
 
+/* Only the planner knows whether a replica without a node waits for a dependency, or has failed in a tolerated way. */
+static bool may_have_passed(const struct service *svc) {
+    struct update_count c;
+    return trial_result(svc, svc->app->state->now_ms, false, &c) == TRIAL_PASSED;
+}
+
 static int accept_candidate(struct app *a, struct err *why) {
     struct spec *p = a->release.candidate->manifest;
     void *value;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
         const struct service *svc = value;
-        if (trial_decides(svc) && !trial_has_passed(svc, a->state->now_ms))
+        if (trial_decides(svc) && !may_have_passed(svc))
             return err_say(why, -ECANCELED, "the trial of %s is not over", svc->name);
     }
     int r = apply_check_switch(a, p, why);
