@@ -89,6 +89,7 @@ static void observe(void *ctx, const struct change *c) {
         snprintf(name, sizeof name, "%s", c->network->name);
     if (c->kind == CHANGE_NETWORK_REMOVED && sc->s.rules == RULES_NEWEST)
         ensure(!c->network->n_users);
+    if (c->kind == CHANGE_NODE_REMOVED) scenario__close_session(sc, name);
     buf_printf(sc->out, "  %s %s", kind_name(c->kind), name);
     if (c->kind == CHANGE_APP_APPLIED || c->kind == CHANGE_APP_SCALED)
         buf_printf(sc->out, " revision %lu", (unsigned long) state_revision(c->app));

@@ -65,6 +65,7 @@ bool scenario__standby(struct scenario *sc, char **w, size_t n);  /* scenario_st
 /* scenario_sessions.c */
 void scenario__push_views(struct scenario *sc);
 void scenario__updates(struct scenario *sc);
+void scenario__close_session(struct scenario *sc, const char *node);
 void scenario__close_sessions(struct scenario *sc);
 
 /* scenario_nodes.c: W are the words of a command. */

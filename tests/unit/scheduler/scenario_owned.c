@@ -96,13 +96,16 @@ static void write_removals(struct buf *b, const struct state *s) {
     const Orlop__Snap *snap;
     const struct network *n;
     void *value;
-    /* An undo waits for one-offs that use its volumes, and tells the user to kill them. */
+    /* An undo waits for other containers that use its volumes, and tells the user to kill them. */
+    char name[STATE_NAME_MAX];
     for (size_t i = 0; map_next(&s->tasks, &i, NULL, &value);) {
         const struct task *t = value;
         swap = snaps_find_app_swap(s, t->service->app->name);
-        if (swap && swap->back && !snaps_swap_is_over(swap) && t->service->oneoff &&
-            t->status.state == ORLOP__TASK_STATE__RUNNING)
-            buf_printf(b, "$ say %s failed exit=137 gone\n", t->id);
+        if (!swap || !swap->back || snaps_swap_is_over(swap) || t->service->held ||
+            t->status.state != ORLOP__TASK_STATE__RUNNING)
+            continue;
+        buf_printf(b, "$ kill %s %s signal=9\n", swap->app, state_task_name(t, name));
+        buf_printf(b, "$ maybe %s failed exit=137 gone\n", t->id);
     }
     for (size_t i = 0; (swap = snaps_next_swap(s, &i));)
         if (!snaps_swap_is_over(swap))

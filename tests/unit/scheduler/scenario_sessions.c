@@ -53,9 +53,10 @@ static void receive(struct node_session *x, const Orlop__Wanted *w) {
 
 static void push(struct node_session *x, const struct node *n, struct view_shared *shared) {
     const struct state *s = n->state;
+    const bool is_stale = x->checked_idx < s->tombs_since;
     const struct view_request r = {.s = s,
                                    .node = n,
-                                   .full = !x->sent_idx || x->inc != s->inc,
+                                   .full = !x->sent_idx || x->inc != s->inc || is_stale,
                                    .from = x->sent_idx,
                                    .checked = x->checked_idx,
                                    .sent = &x->sent,
@@ -142,13 +143,18 @@ static bool is_connected(const struct node *n) {
     return n && n->up;
 }
 
+void scenario__close_session(struct scenario *sc, const char *node) {
+    struct node_session *x = map_del(&sc->sessions, node);
+    if (x) session_free(x);
+}
+
 void scenario__push_views(struct scenario *sc) {
     const char *name;
     void *value;
     if (sc->views_inc != sc->s.inc) view_shared_fini(&sc->views);
     sc->views_inc = sc->s.inc;
     for (size_t i = 0; map_next(&sc->sessions, &i, &name, NULL);)
-        if (!is_connected(state_node(&sc->s, name))) session_free(map_del(&sc->sessions, name));
+        if (!is_connected(state_node(&sc->s, name))) scenario__close_session(sc, name);
 
     for (size_t i = 0; map_next(&sc->s.nodes, &i, &name, &value);) {
         if (!is_connected(value)) continue;

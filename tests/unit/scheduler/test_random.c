@@ -187,13 +187,18 @@ static void test_random_runs_keep_the_invariants_and_come_to_rest(void **state) 
 
 static void test_after_any_verbs_everything_can_be_removed(void **state) {
     (void) state;
+    static const unsigned long rare_cases[] = {
+        1386, /* a rename adds a revision, which the cached size of all manifests must include */
+        3659, /* the removal of an app reserves an address in a network that has no services */
+        3783, /* a release tolerates a new replica that has found no node */
+        5814, /* the last service leaves the network of a running one-off */
+        5979, /* an update waits while its failed candidate cannot be dropped, after a restore */
+        8398, /* during a restore, a replica without data on a drained node is offered that node */
+        8903, /* a one-off starts in a network that its app has replaced */
+        9130, /* as 5979, during a move */
+    };
     run(random_verbs, VERBS_SEEDS);
-    /* During a restore, a replica without data on a drained node is offered that node. */
-    run_seed(random_verbs, 8398, false);
-    /* The removal of an app reserves an address in a network that has no services. */
-    run_seed(random_verbs, 3659, false);
-    /* A rename adds a revision, which the cached size of all manifests must include. */
-    run_seed(random_verbs, 1386, false);
+    for (size_t i = 0; i < array_len(rare_cases); i++) run_seed(random_verbs, rare_cases[i], false);
 }
 
 int main(void) {
