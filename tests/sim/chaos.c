@@ -432,13 +432,24 @@ static void peace(void) {
     }
 }
 
+/* An agent that is still shutting down would take its node down later, and nobody would start it again. */
+static bool is_any_agent_halting(void) {
+    bool any = false;
+    for (unsigned i = 0; i < sim.machines; i++) {
+        sim_at(i);
+        any |= sim_agent_halting();
+    }
+    sim_at(0);
+    return any;
+}
+
 static void comes_to_rest(void) {
     struct err why = {0};
     unsigned created = check.created;
     for (int64_t s = 0; s < REST_MAX_S; s += 10) {
         chaos_run_for(10 * SECOND);
         each_machine(start_stopped);
-        if (sim_client_idle() && check_rest(&why) == 0) break;
+        if (sim_client_idle() && !is_any_agent_halting() && check_rest(&why) == 0) break;
         if (check.created - created > CREATIONS_MAX)
             sim_violated("I25", "%u tasks made and no end", check.created - created);
     }

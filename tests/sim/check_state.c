@@ -63,7 +63,7 @@ static void within_wanted(const struct change *c) {
 static void created(const struct change *c) {
     const struct service *svc = c->service;
     check.created++;
-    within_wanted(c);
+    if (c->task->want == ORLOP__WANT__WANT_RUN) within_wanted(c); /* else it is only for `start` */
     check_run_has_task(c->task);
     struct check_task *t = mem_zalloc(sizeof *t);
     if (check_task(c->task->id)) sim_violated("I13", "task id %s is used again", c->task->id);
