@@ -155,6 +155,10 @@ bool sim_agent_halting(void) {
     return sim_agent && sim_agent->core.stop == CORE_HALTS;
 }
 
+bool sim_agent_ending(void) {
+    return sim_agent && sim_agent->core.stop != CORE_RUNS;
+}
+
 void sim_agent_stop(bool halt) {
     struct agent *a = sim_agent;
     enum core_stop how = halt ? CORE_HALTS : CORE_EXITS;

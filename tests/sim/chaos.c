@@ -433,11 +433,11 @@ static void peace(void) {
 }
 
 /* An agent that is still shutting down would take its node down later, and nobody would start it again. */
-static bool is_any_agent_halting(void) {
+static bool is_any_agent_ending(void) {
     bool any = false;
     for (unsigned i = 0; i < sim.machines; i++) {
         sim_at(i);
-        any |= sim_agent_halting();
+        any |= sim_agent_ending();
     }
     sim_at(0);
     return any;
@@ -449,7 +449,7 @@ static void comes_to_rest(void) {
     for (int64_t s = 0; s < REST_MAX_S; s += 10) {
         chaos_run_for(10 * SECOND);
         each_machine(start_stopped);
-        if (sim_client_idle() && !is_any_agent_halting() && check_rest(&why) == 0) break;
+        if (sim_client_idle() && !is_any_agent_ending() && check_rest(&why) == 0) break;
         if (check.created - created > CREATIONS_MAX)
             sim_violated("I25", "%u tasks made and no end", check.created - created);
     }

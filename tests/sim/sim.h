@@ -149,6 +149,7 @@ void sim_agent_start(void);
 void sim_agent_die(void);
 void sim_agent_stop(bool halt); /* SIGTERM, SIGUSR1 */
 bool sim_agent_halting(void);
+bool sim_agent_ending(void); /* it halts, or leaves its tasks running */
 void sim_places_reset(void);
 void sim_sched_start(void);
 void sim_sched_die(void);
