@@ -11,7 +11,7 @@ volumes: {data: {}}
 YAML
 acme() { orlop --tenant acme "$@"; }
 db() { acme exec -T db sh -ec "$1" </dev/null; }
-run_tar() { acme run --rm -T --no-deps --user 0 --entrypoint tar db "$@"; }
+with_tar=(--rm -T --no-deps --user 0 --entrypoint tar db)
 set_size() { sed -i "s/^volumes:.*/volumes: {data: {name: ${2:-disk}, driver_opts: {size: $1}}}/" compose.yaml; }
 expect_data() { expect "the data" "kept 70:71" "$(db 'cat /data/row; stat -c %u:%g /data/row' | xargs)"; }
 expect_gib() {
@@ -40,7 +40,7 @@ case_copy_to_a_disk() {
     expect_code 0 acme stop db
     acme cp db:/data - >data.tar || fail "cp"
     set_size 1g
-    expect_code 0 run_tar -xf - -C / <data.tar
+    expect_code 0 acme run --from-file "${with_tar[@]}" -xf - -C / <data.tar
     expect_code 0 acme up
     expect_data
     expect_gib 1
@@ -67,9 +67,9 @@ case_no_shrinking() {
 # The manual's procedure for a smaller disk; its 1 KiB blocks grow too.
 case_copy_to_a_smaller_disk() {
     expect_code 0 acme stop db
-    run_tar -cf - -C / data >data.tar </dev/null || fail "tar"
+    acme run "${with_tar[@]}" -cf - -C / data >data.tar </dev/null || fail "tar"
     set_size 16m small
-    expect_code 0 run_tar -xf - -C / <data.tar
+    expect_code 0 acme run --from-file "${with_tar[@]}" -xf - -C / <data.tar
     set_size 2g small
     expect_code 0 acme up
     expect_data
