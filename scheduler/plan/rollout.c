@@ -19,8 +19,8 @@
 #include "preempt.h"
 #include "scheduler/state/data/data_inventory.h"
 #include "scheduler/state/release/canary.h"
-#include "scheduler/state/release/candidate.h"
 #include "scheduler/state/release/rules_update.h"
+#include "scheduler/state/release/trial.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_move.h"
@@ -47,8 +47,7 @@ static bool must_block(const struct work *w, const struct update_count *c) {
 
 /* The gate does not tell that the candidate has failed, because it lets the fallback start. */
 static bool may_resume(const struct work *w) {
-    const struct candidate *candidate = w->svc->app->release.candidate;
-    return w->svc->update.fallback && !(candidate && candidate->failed) &&
+    return w->svc->update.fallback && !trial_has_failed_candidate(w->svc) &&
            gate_check_with(&w->p->gates, w->p->s, w->svc, update_target(w->svc), NULL) == GATE_OPEN;
 }
 

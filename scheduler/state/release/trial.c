@@ -243,8 +243,12 @@ bool trial_is_changing_data(const struct service *svc, int64_t now_ms) {
            trial_result(svc, now_ms, true, &c) == TRIAL_OPEN;
 }
 
+bool trial_has_failed_candidate(const struct service *svc) {
+    return svc->trial && svc->app->release.candidate->failed;
+}
+
 bool trial_is_cancelled(const struct service *svc) {
-    if (!svc->trial || !svc->app->release.candidate->failed) return false;
+    if (!trial_has_failed_candidate(svc)) return false;
 
     const bool has_returned = state_spec_of(svc) != svc->app->spec;
     const bool cannot_return = svc->update.unrunnable != NULL;

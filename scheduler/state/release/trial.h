@@ -34,6 +34,8 @@ bool trial_is_stopped(const struct service *svc);
 bool trial_must_join(const struct service *svc, int64_t now_ms);
 /* Whether a rejection must wait for the result of SVC. */
 bool trial_is_changing_data(const struct service *svc, int64_t now_ms);
+/* Whether SVC is tested for a candidate that has failed, but cannot be dropped yet. */
+bool trial_has_failed_candidate(const struct service *svc);
 /* Whether no new container of SVC may start, because its candidate has failed. */
 bool trial_is_cancelled(const struct service *svc);
 

@@ -305,15 +305,16 @@ static void test_remedy_keeps_the_paths_of_users(void **state) {
     assert_string_equal(buf_str(&found), f.remedy);
 }
 
-#define NETWORK_OWNER "$ network n name=shared\n$ service proxy net=n\n$ apply b\n"
-#define WITHOUT_STORE "$ network n name=shared external\n$ service web image=v2\n$ apply a\n"
+#define WITH_STORE "$ network n name=shared\n$ service web\n$ service store net=n\n"
+#define WITHOUT_STORE "$ service web image=v2\n$ apply a\n"
+#define OTHER_APP_JOINS "$ network n name=shared external\n$ service proxy net=n\n$ apply b\n"
 
 static void test_failed_removals_are_a_problem_until_retried(void **state) {
     (void) state;
-    assert_string_equal(after(NETWORK_OWNER "$ service web\n$ service store\n" START), "");
-    assert_string_equal(after(WITHOUT_STORE "$ remove b\n$ rest"), "web:rollout.blocked");
+    assert_string_equal(after(WITH_STORE START), "");
+    assert_string_equal(after(WITHOUT_STORE OTHER_APP_JOINS "$ rest"), "web:rollout.blocked");
     assert_non_null(state_service(&sc.s, "a", "store"));
-    assert_string_equal(after(NETWORK_OWNER WITHOUT_STORE "$ rest"), "");
+    assert_string_equal(after("$ remove b\n$ rest"), "");
     assert_null(state_service(&sc.s, "a", "store"));
 }
 
