@@ -67,7 +67,7 @@ kill_leader_after() {
 has_preview() { [ -n "$(creation_of "$1")" ]; }
 
 # A round opens five, and one from a fork. It closes the earlier ones, except for the newest and every tenth.
-echo 12 >"$forge/flaky"
+echo 14 >"$forge/flaky" # more than a listing needs, so that the backoff does not grow
 for ((first = 1; first <= count; first += per_round)); do
     echo "== pull requests from $first"
     kept=()

@@ -5,14 +5,14 @@ It serves the bare repositories in DIRECTORY/git, and adds a line for each API r
 Files in DIRECTORY control it:
   pulls/NUMBER    "STATE ORIGIN TITLE": open or closed; branch, fork or deleted-fork
   fault           what all pages but the first are: an HTTP status, "text", "object", "incomplete" or "endless"
-  flaky           one in that many requests for pull requests fails
+  flaky           N: every Nth request for pull requests fails
   shift           a pull request that is closed after the first page was read
 """
 import http.server
+import itertools
 import json
 import os
 import pathlib
-import random
 import subprocess
 import sys
 import urllib.parse
@@ -20,6 +20,8 @@ import urllib.parse
 ADDRESS, PORT, DIRECTORY = sys.argv[1], int(sys.argv[2]), pathlib.Path(sys.argv[3])
 PAGE_SIZE, REPOSITORY_ID = 2, 7
 HEAD_IDS = {"branch": REPOSITORY_ID, "fork": 8, "deleted-fork": None}
+request_numbers = itertools.count(1)
+failures = itertools.cycle([(500, {}), (502, b"<html>"), (200, b"[{")])
 last_states = {}
 
 
@@ -90,8 +92,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
             is_repeated = last_states.get(key) == report["state"] == "running"
             last_states[key] = report["state"]
             return 400 if is_gitlab and is_repeated else 201, {}
-        if control("flaky") and random.randrange(int(control("flaky"))) == 0:
-            return random.choice([(500, {}), (502, b"<html>"), (200, b"[{")])
+        if control("flaky") and next(request_numbers) % int(control("flaky")) == 0:
+            return next(failures)
         if last == ("merge_requests" if is_gitlab else "pulls"):
             return page_of_pulls(urllib.parse.parse_qs(url.query), is_gitlab)
         found = last.isdigit() and pull(int(last), is_gitlab)
