@@ -74,13 +74,17 @@ case_service_that_was_stopped_by_hand() {
 case_chat_waits_for_a_repeated_migration() {
     repository told && compose 1 old
     sed -i 's/echo table >>.data.schema; echo done/echo $$STATE/; s/volumes: \["old/environment: {STATE: done}, &/' compose.yaml
-    sed -i 's/until nc db.*done"/until s=$$(nc db 5432); do sleep 0.1; done; sleep 2; test $$s = done"/' compose.yaml
+    sed -i 's/until nc db.*done"/until s=$$(nc db 5432); do sleep 0.1; done; test $$s = done || { cat \/go \&\& exit 1; }"/' compose.yaml
+    sed -i 's/"until s=/"mkfifo \/go; until s=/' compose.yaml
     push first && add_approved told && serves told 1
     "$test_root/tests/integration/monitoring/webhooks.py" 127.0.0.1 8000 "$test_dir" >"$test_dir/receiver" &
     echo $! >"$test_dir/receiver.pid"
     expect_code 0 orlop webhook add team http://127.0.0.1:8000/team --payload slack --kind service.update
 
     sed -i 's/STATE: done/STATE: broken/' compose.yaml && deploy told
+    eventually "revision 2 accepted" orlop -p told events --no-follow --since 1h
+    eventually '^$' orlop exec told-migrate-1 test -p /go
+    orlop exec told-migrate-1 sh -c 'echo >/go' # the migration fails only now, which may also end this command
     eventually "told/db: revision 2 .*: done, but its migration migrate has failed$" jq -r .text "$test_dir/team.chat"
 }
 run_cases "$@"
