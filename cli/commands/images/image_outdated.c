@@ -86,13 +86,15 @@ static void check_service(struct check *k, const char *app, const Orlop__Service
     const struct lookup *l = pinned || s->never_pull || is_built_or_imported_image(k, s->image)
                                  ? NULL
                                  : latest_image_for_service(k, s);
-    const char *state = !l                                          ? pinned ? "pinned" : "local"
-                        : !l->image                                 ? "unknown"
-                        : str_eq(l->image->digest, s->image_digest) ? "current"
-                                                                    : "outdated";
     const bool unknown = l && !l->image;
+    const bool outdated = l && l->image && !str_eq(l->image->digest, s->image_digest);
+    const char *state = outdated  ? "outdated"
+                        : unknown ? "unknown"
+                        : l       ? "current"
+                        : pinned  ? "pinned"
+                                  : "local";
     k->any_unknown |= unknown;
-    if (!k->all && !unknown && !str_eq(state, "outdated")) return;
+    if (!k->all && !unknown && !outdated) return;
     ensure(
         json_array_append_new(k->rows, json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:s}", "app", app,
                                                  "service", s->name, "image", s->image, "state",
