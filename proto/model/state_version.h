@@ -111,6 +111,7 @@ enum {
     RULES_SYSLOG = 10,          /* SyslogServer */
     RULES_LOG_SEARCH = 10,      /* nodes read LogsRequest.grep; SnapshotLostLogs */
     RULES_INCIDENTS = 10,       /* Problem.cause; the journal has the progress of webhooks */
+    RULES_SECOND_COPIES = 10,   /* no replica gets one of a volume, and an unused one can diverge */
 
     RULES_NEWEST = 10,
 };

@@ -14,6 +14,7 @@
 #include "proto/model/shared_ns.h"
 #include "scheduler/state/apps/names.h"
 #include "scheduler/state/data/locality.h"
+#include "scheduler/state/data/volume_groups.h"
 #include "scheduler/state/network/net.h"
 #include "scheduler/state/network/net_ipv6.h"
 #include "scheduler/state/placement/preemption.h"
@@ -117,7 +118,13 @@ static const struct node *keep_connected(const struct place *x, const struct tas
                                                               : best;
 }
 
-/* Where room is kept for it, or back to its files, where that is possible: on another node it begins anew. */
+/* The node with room that is reserved for T, or else with the volumes that its new ones must join, or else with its files. */
+static const struct node *preferred_node(const struct plan *p, const struct task *t) {
+    if (preemption_claim(t)) return preemption_claim(t)->node;
+    const struct node *with_volumes = volume_group_node(p->s, &p->new_volumes, t->spec, t->def);
+    return with_volumes ? with_volumes : home(t);
+}
+
 static int choose_node(struct plan *p, const struct task *t, const struct node **ret,
                        struct err *why) {
     struct place x;
@@ -126,7 +133,7 @@ static int choose_node(struct plan *p, const struct task *t, const struct node *
     if (!r) r = locality_check_removals_acked(t, p->acked_idx, why);
     if (r < 0) return r;
     struct place back = x;
-    back.only = preemption_claim(t) ? preemption_claim(t)->node : home(t);
+    back.only = preferred_node(p, t);
     back.claimant = t;
     if (back.only && (!x.only || x.only == back.only) && place_pick(&back, ret, NULL) == 0)
         return 0;
@@ -278,6 +285,12 @@ static bool would_pile_up(struct plan *p, const struct task *t) {
     return known > 1;
 }
 
+/* Later choices of this plan must see T on N. */
+static int add_to_plan(struct plan *p, const struct task *t, const struct node *n) {
+    const int r = volume_group_plan_node(&p->new_volumes, t->spec, t->def, n);
+    return r < 0 ? r : loads_add(&p->loads, n, t->service, t->def);
+}
+
 bool plan__assign(struct plan *p, const struct task *t) {
     if (would_pile_up(p, t)) {
         preempt_drop_claim(p, t);
@@ -294,7 +307,7 @@ bool plan__assign(struct plan *p, const struct task *t) {
         preempt_drop_claim(p, t);
     } else {
         preempt_subtract_claimed_load(p, t);
-        r = loads_add(&p->loads, n, t->service, t->def);
+        r = add_to_plan(p, t, n);
     }
     if (r == -ENOMEM) p->error = r;
     /* Nothing tells when an address has rested long enough, or a lost volume is given up. */
@@ -319,7 +332,7 @@ static int choose_nodes(struct plan *p, struct task *t, const uint32_t *slots, s
         const struct node *n;
         t->slot = slots[e->n_slots];
         int r = choose_node(p, t, &n, NULL);
-        if (!r) r = loads_add(&p->loads, n, t->service, t->def);
+        if (!r) r = add_to_plan(p, t, n);
         if (r < 0) return r;
         e->slots[e->n_slots++] = t->slot;
     }

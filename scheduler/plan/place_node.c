@@ -8,6 +8,7 @@
 #include "proto/model/constraint.h"
 #include "proto/model/microvm.h"
 #include "scheduler/state/data/locality.h"
+#include "scheduler/state/data/volume_groups.h"
 #include "scheduler/state/place_policy.h"
 #include "scheduler/state/placement/preemption.h"
 #include "scheduler/state/reach.h"
@@ -166,6 +167,7 @@ static int check_quota_devices_data_sharers(const struct place *p, const struct 
     int r = place__check_tenant_quota(p, n, why);
     if (!r) r = loads_check_reservations(p->loads, n, p->def, p->claimant, why);
     if (!r) r = locality_check_no_second_copy(p->s, p->spec, p->def, p->slot, n, why);
+    if (!r) r = volume_group_check_node(n, p->svc, p->spec, p->def, p->slot, why);
     return !r && joined ? check_namespace_sharers(p, n, why) : r;
 }
 

@@ -18,6 +18,7 @@ void plan_init(struct plan *p, const struct state *s, int64_t now_ms, uint64_t a
 void plan_fini(struct plan *p) {
     loads_fini(&p->loads);
     index_fini(&p->preempting.victims);
+    map_fini(&p->new_volumes);
     index_fini(&p->above);
     index_fini(&p->moving);
     index_fini(&p->networks);

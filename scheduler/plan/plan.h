@@ -57,8 +57,9 @@ struct plan {
     const struct service *holds_for; /* the service being placed; NULL: not collected yet */
     struct gate_memo gates;
     struct preempting preempting;
-    struct index above;  /* by tenant: 1 + is_over_quota() */
-    struct index moving; /* moves in progress, by tenant; empty: not counted yet */
+    struct map new_volumes; /* volume_groups.h */
+    struct index above;     /* by tenant: 1 + is_over_quota() */
+    struct index moving;    /* moves in progress, by tenant; empty: not counted yet */
     struct index networks, picked, given, aux; /* IP allocation state (address.c) */
     int error;                                 /* -ENOMEM */
 };

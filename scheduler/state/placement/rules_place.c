@@ -11,6 +11,7 @@
 #include "proto/model/state_version.h"
 #include "proto/model/tenant.h"
 #include "scheduler/state/data/data_inventory.h"
+#include "scheduler/state/data/volume_groups.h"
 #include "scheduler/state/network/net.h"
 #include "scheduler/state/network/net_ipv6.h"
 #include "scheduler/state/nodes/devices.h"
@@ -279,7 +280,8 @@ static int check_required_node(const struct state *s, const struct task *t, cons
     if (spec_is_global(t->def) && n->number != t->slot)
         return err_say(why, -ESTALE, "replica %u does not belong on node %s", t->slot, n->name);
     int r = locality_check_volumes(t, why);
-    return r ? r : locality_check_no_second_copy(s, t->spec, t->def, t->slot, n, why);
+    if (!r) r = locality_check_no_second_copy(s, t->spec, t->def, t->slot, n, why);
+    return r ? r : volume_group_check_node(n, t->service, t->spec, t->def, t->slot, why);
 }
 
 static int has_room_for(const struct node *n, const struct task *t, struct err *why) {
