@@ -38,6 +38,10 @@ static bool report_backed_up(const Orlop__DataList *list, const char *node) {
                        render_age(e->backup_unix_ms, age), e->restore);
         any = true;
     }
+    if (any)
+        render_message("Once %s is stopped, these commands restore the backup on another node. "
+                       "While it is up, they overwrite the newer writes there.",
+                       node);
     return any;
 }
 

@@ -60,6 +60,12 @@ static const struct node *choose_replacement_node(const struct fetch_op *x,
     return best;
 }
 
+/* The restore of a path or of volumes keeps the app's definition. */
+static bool restores_definition(const struct fetch_op *x) {
+    const Orlop__BackupFetchRequest *q = x->op.input;
+    return !x->scope || (!*q->path && spec_find(x->scope, q->services[0]));
+}
+
 /* A constraint that names an unavailable node follows the data, or the service could not start. */
 static const struct node *choose_download_node(struct fetch_op *x, const Orlop__BackupUpload *u) {
     const struct state *s = &x->op.base.sched->state;
@@ -70,7 +76,7 @@ static const struct node *choose_download_node(struct fetch_op *x, const Orlop__
     const struct node *n = x->node    ? node_if_up(s, x->node)
                            : original ? original
                                       : choose_replacement_node(x, u, move.key);
-    if (!n || original) return n;
+    if (!n || original || !restores_definition(x)) return n;
     move.value = n->name;
     if (restore_plan_remap_constraints(&x->op.base.arena, moves, 1, x->app->manifest))
         op_progress(&x->op.base,

@@ -263,6 +263,17 @@ static int record_diverged(struct state *s, const Orlop__Swap *w, const Orlop__S
     return add_record(s, &e);
 }
 
+/* A volume that the app does not mount is not in its list of data. */
+static int record_diverged_unused_volume(struct state *s, const Orlop__Swap *w,
+                                         const Orlop__SwapFill *f) {
+    Orlop__DataEntry e = volume_entry(f->place->volume, f->awaited);
+    if (s->rules < RULES_SECOND_COPIES || !*e.name || !*e.node ||
+        data_records_diverged_volume(s, e.name, e.node))
+        return 0;
+    e.app = w->app;
+    return record_diverged(s, w, f, e);
+}
+
 /* Records what F has restored for an app that is down. */
 static int record_restored(struct state *s, const Orlop__Swap *w, const Orlop__SwapFill *f) {
     char key[DATA_KEY_MAX];
@@ -339,5 +350,7 @@ int data_records_on_swap_applied(struct state *s, const Orlop__Swap *w) {
     for (size_t i = 0; i < list.n; i++)
         for (size_t k = 0; !r && k < w->n_fills; k++)
             r = record_diverged(s, w, w->fills[k], *list.v[i]);
+    for (size_t i = 0; !r && !w->failover && i < w->n_fills; i++)
+        r = record_diverged_unused_volume(s, w, w->fills[i]);
     return r;
 }

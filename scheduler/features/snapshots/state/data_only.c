@@ -129,8 +129,7 @@ int data_only_plan_restore(struct rollback *b, struct err *why) {
         r = err_say(why, -ENOENT, "the app was down, and no data of %.64s was saved",
                     o->services[0]);
     if (!b->app && b->snap->data_only && !str_eq(tenant_bare(b->snap->app), DATA_NO_APP))
-        rollback__note(b,
-                       "only its data is restored, because the app was down; `orlop up` starts it");
+        rollback__note(b, "this copy has only its data; `orlop up` starts it");
     if (!r) r = data_only_plan_project_files(b);
     return r < 0 ? r : data_check_swap(b->s, b->swap, why);
 }

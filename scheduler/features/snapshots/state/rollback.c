@@ -500,10 +500,28 @@ static int plan_full_restore(struct rollback *b, struct err *why) {
     return r;
 }
 
+/* A service that followed one volume to another node would leave its other data behind. */
+static int check_mounted_volumes_stay(const struct rollback *b, struct err *why) {
+    for (size_t i = 0; b->app && i < b->swap->n_fills; i++) {
+        const Orlop__SwapFill *f = b->swap->fills[i];
+        const bool relocates = *f->awaited && !str_eq(f->awaited, f->node);
+        for (size_t k = 0; relocates && k < b->app->spec->app->n_services; k++) {
+            const struct spec_service *def = &b->app->spec->services[k];
+            if (subset_service_uses_place(b->app->spec, def, f->place))
+                return err_say(why, -EHOSTDOWN,
+                               "volume %s is on node %s, which is down; restore its service %s "
+                               "instead",
+                               tenant_bare(f->place->volume), f->awaited, def->def->name);
+        }
+    }
+    return 0;
+}
+
 static int plan_files_only_restore(struct rollback *b, struct err *why) {
     void *svc;
     int r = str_empty(b->options->path) ? data_only_plan_restore(b, why)
                                         : rollback__plan_path_restore(b, why);
+    if (!r && b->by_volume && !b->snap->data_only) r = check_mounted_volumes_stay(b, why);
     for (size_t i = 0; !r && b->app && map_next(&b->app->services, &i, NULL, &svc);)
         r = plan_service_stop(b, svc, why);
     b->swap->only = b->swap->services;

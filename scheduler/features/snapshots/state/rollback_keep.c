@@ -83,6 +83,13 @@ static struct spec *pin_release_for_snapshot(const struct app *a, const Orlop__S
     return accepted;
 }
 
+/* Restoring the snapshot must then replace no more than W did: neither the revision nor the containers' files. */
+static bool replaces_only_whole_volumes(const Orlop__Swap *w) {
+    for (size_t i = 0; i < w->n_fills; i++)
+        if (!*w->fills[i]->place->volume || *w->fills[i]->subpath) return false;
+    return !*w->manifest;
+}
+
 int keep_select_pre_restore_data(const struct state *s, const Orlop__Swap *w, struct choice *c,
                                  Orlop__EntrySnapAdd *ret) {
     const struct app *a = deployed_app(s, w);
@@ -93,7 +100,7 @@ int keep_select_pre_restore_data(const struct state *s, const Orlop__Swap *w, st
     ret->snap = &c->snap;
     if (a && !(c->spec = pin_release_for_snapshot(a, w))) return -ENOMEM;
     const Orlop__App *manifest = a ? c->spec->app : snaps_manifest(s, w->manifest);
-    c->snap.data_only = !manifest;
+    c->snap.data_only = !manifest || replaces_only_whole_volumes(w);
     ret->manifest = manifest ? arena_copy(&c->arena, &manifest->base)
                              : data_only_manifest(&c->arena, s, w->app);
     c->snap.name = arena_strdup(&c->arena, w->keep_as);
@@ -103,12 +110,11 @@ int keep_select_pre_restore_data(const struct state *s, const Orlop__Swap *w, st
     c->snap.revision = a ? c->spec->revision : 1;
     c->snap.compose_files =
         arena_strdup(&c->arena, a && a->files && !a->owner.set ? a->files : w->compose_files);
-    for (size_t i = 0; i < w->n_only; i++)
+    for (size_t i = 0; !c->snap.data_only && i < w->n_only; i++)
         if (!a || spec_find(a->spec, w->only[i]))
             PB_LIST_ADD_WORD(&c->arena, &c->snap, services, w->only[i]);
     if (!*w->manifest && w->n_only)
-        selection_note_omission(
-            c, "volumes and bind mounts that the restore of one path did not change");
+        selection_note_omission(c, "volumes and bind mounts that the restore did not change");
     int r = c->arena.exhausted ? -ENOMEM : 0;
     for (size_t i = 0; !r && i < w->n_fills; i++) {
         const Orlop__SwapFill *f = w->fills[i];
@@ -118,7 +124,7 @@ int keep_select_pre_restore_data(const struct state *s, const Orlop__Swap *w, st
         if (keep_is_replaced(f) && !*f->place->service)
             r = add_place_to_capture(c, f->node, *f->place, "");
     }
-    for (size_t i = 0; !r && a && i < c->spec->app->n_services; i++) {
+    for (size_t i = 0; !r && a && !c->snap.data_only && i < c->spec->app->n_services; i++) {
         const struct spec_service *def = &c->spec->services[i];
         const struct service *svc = map_get(&a->services, def->def->name);
         if (svc && snap_covers(&c->snap, svc->name))
