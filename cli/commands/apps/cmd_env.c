@@ -89,6 +89,13 @@ static int redeploy_source(struct client *c, char *app) {
     return source_sync_and_report(c, &q);
 }
 
+static void explain_deployment_after_manual_change(const char *app, const char *change) {
+    render_message("Saved for the next commit. Note: %s.", change);
+    render_message("To deploy the newest commit now: orlop source sync %s --redeploy", app);
+    render_message("To deploy now and keep a rollback: orlop promote %s %s", app, app);
+    render_message("Both undo manual scaling.");
+}
+
 static int write_change(struct cli *cli, const struct usage *usage, Orlop__VariableChangeRequest *q,
                         bool deploys) {
     auto_client struct client *c = NULL;
@@ -106,10 +113,7 @@ static int write_change(struct cli *cli, const struct usage *usage, Orlop__Varia
 
     if (deploys) return redeploy_source(c, q->app);
     if (source && str_eq(source->state, "changed"))
-        render_message("Saved for the next commit. Note: %s.\n"
-                       "To deploy now and keep a rollback: orlop promote %s %s\n"
-                       "To deploy now and undo the manual change: orlop source sync %s --redeploy",
-                       render_printable(source->detail), q->app, q->app, q->app);
+        explain_deployment_after_manual_change(q->app, source->detail);
     else if (source)
         render_message("Saved for the next commit. To deploy now: orlop source sync %s --redeploy",
                        q->app);

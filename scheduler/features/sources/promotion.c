@@ -97,6 +97,11 @@ static int find_release_to_promote(const struct state *s, const Orlop__SourcePro
         return err_say(why, -ESTALE, "%s has no accepted release; see `orlop app history %s`",
                        from->name, from->name);
 
+    /* Deploying the accepted release again would drop the newer one. */
+    if (str_eq(r->app, from->name) && from->release.candidate)
+        return err_say(why, -EBUSY,
+                       "%s is deploying a newer release; wait until that is accepted or rejected",
+                       from->name);
     if (r->from_revision && r->from_revision != (*ret)->revision)
         return err_say(why, -ESTALE, "%s has accepted revision %" PRIu64 " meanwhile", from->name,
                        (*ret)->revision);

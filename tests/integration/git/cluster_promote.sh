@@ -112,7 +112,7 @@ echo "== a change of variables does not undo a rollback"
 expect_code 0 ask -p shop app rollback
 expect_output 1 'over a manual change' ask -p shop env set GREETING=again --deploy
 eventually "^$old_page\$" page shop
-expect_output 0 'keep a rollback: orlop promote shop shop' ask -p shop env set GREETING=again
+expect_output 0 '^To deploy now and keep a rollback: orlop promote shop shop$' ask -p shop env set GREETING=again
 expect_output 0 "commit ${first:0:7} serves" ask promote shop shop
 eventually '^again$' setting shop GREETING
 expect "the page with the new variable" "$old_page" "$(page shop)"
@@ -130,3 +130,10 @@ release 4
 expect_code 0 git push origin HEAD:production
 expect_code 0 ask source sync shop --wait
 eventually '^4 ' page shop
+
+echo "== a promotion to the app itself does not drop a release in progress"
+sed -i 's/monitor: 1ms/monitor: 1h/' compose.yaml
+release 5
+expect_code 0 git push origin HEAD:production
+expect_code 0 ask source sync shop
+expect_output 1 'shop is deploying a newer release' ask promote shop shop
