@@ -72,7 +72,9 @@ expect_output 1 "^ls: .*No such file" in_plain "chroot /proc/self/root/../.. ls 
 cap_sys_boot=22 # hostile/R12 calls reboot(2), with invalid arguments
 expect "CAP_SYS_BOOT" 0 "$(in_plain "echo \$((0x\$(sed -n 's/^CapBnd:.//p' /proc/self/status) >> $cap_sys_boot & 1))")"
 # What is masked holds nothing of the machine's.
-expect_empty "masked files" in_plain 'set -e; for f in kcore keys timer_list interrupts; do [ ! -e /proc/$f ] || head -c 10 /proc/$f; done'
+expect_empty "masked files" in_plain 'set -e; for f in keys timer_list interrupts; do [ ! -e /proc/$f ] || head -c 10 /proc/$f; done'
+# AppArmor forbids opening this one, so look at what is mounted there: /dev/null.
+expect_code 0 in_plain '[ ! -e /proc/kcore ] || [ "$(stat -c "%F %t:%T" /proc/kcore)" = "character special file 1:3" ]'
 expect_empty "masked folders" in_plain 'set -e; for d in /sys/firmware /proc/acpi; do [ ! -e $d ] || ls -A $d; done'
 # No descriptor of ours: 0, 1, 2 and the one that ls reads with.
 expect "descriptors" "0 1 2 3" "$(in_plain 'ls /proc/self/fd' | tr '\n' ' ' | sed 's/ $//')"
