@@ -118,6 +118,7 @@ const struct problem_def problem_defs[PROBLEM__KINDS] = {
         {"failover.writes_lost", PROBLEM_WARNING,
          "start that node if it is down; Orlop then saves its volumes as a snapshot"},
     [PROBLEM_DATA_DIVERGED] = {"data.diverged", PROBLEM_WARNING, "see `orlop data ls`"},
+    [PROBLEM_DATA_SECOND_COPY] = {"data.second_copy", PROBLEM_WARNING, "see `orlop data ls`"},
     [PROBLEM_DATA_LOST] = {"data.lost", PROBLEM_WARNING, "see `orlop data ls`"},
     [PROBLEM_DATA_UNSAVED] = {"data.unsaved", PROBLEM_WARNING, "see `orlop data ls`"},
     [PROBLEM_IMAGE_MISSING] = {"image.missing", PROBLEM_WARNING,

@@ -8,7 +8,10 @@
 #include "scheduler/problems/derive.h"
 #include "scheduler/state/data/data_inventory.h"
 #include "scheduler/state/data/data_list.h"
+#include "scheduler/state/data/locality.h"
+#include "scheduler/state/data/volume_groups.h"
 #include "scheduler/state/rows.h"
+#include "scheduler/state/rules.h"
 
 /* A restarted agent reports anonymous volumes as changed until it has scanned them. */
 enum { DIVERGED_SCAN_MS = 3000 };
@@ -113,6 +116,26 @@ static void report_diverged_record(const struct problem_sink *to, const struct s
                    describe_other_records_on_node(s, e->node, svc, false, others));
 }
 
+/* The delay covers a move or restore, which changes a volume's node before the old container has gone. */
+static void check_second_copy(const struct problem_sink *to, const struct task *t) {
+    char buf[TEMPLATE_VOLUME_MAX], name[STATE_NAME_MAX], remedy[ERR_TEXT_MAX];
+    const char *volume = volume_group_find_second_copy(t, buf);
+    if (!volume || !rule_lives(t) || t->want != ORLOP__WANT__WANT_RUN) return;
+
+    const char *home = locality_node(t->node->state, volume);
+    snprintf(remedy, sizeof remedy,
+             "copy what you need from volumes/%s in the state directory of %s, then run `orlop -p "
+             "%s move %s %s`",
+             volume, t->node->name, tenant_bare(t->service->app->name), t->service->name, home);
+    const struct finding f = {.kind = PROBLEM_DATA_SECOND_COPY,
+                              .node = t->node->name,
+                              .service = t->service,
+                              .delay_ms = PROBLEM_STARTUP_MS,
+                              .remedy = remedy};
+    problem_report(to, f, "%s has its own copy of volume %s; backups save only the one on node %s",
+                   state_task_name(t, name), tenant_bare(volume), home);
+}
+
 static int report_app_data_problems(const struct problem_sink *to, const struct app *a,
                                     const struct app_facts *facts) {
     const Orlop__DataEntry *e;
@@ -122,6 +145,7 @@ static int report_app_data_problems(const struct problem_sink *to, const struct 
         list_each (it, &((const struct service *) value)->tasks) {
             const struct task *t = list_entry(it, struct task, service_link);
             if (data_has_diverged(t) && t->node->up) report_diverged_task(to, t);
+            check_second_copy(to, t);
         }
     for (size_t i = 0; (e = rows_next(&a->state->data_diverged, &i));) {
         const struct service *svc = str_eq(e->app, a->name) ? service_of_record(a->state, e) : NULL;

@@ -106,3 +106,16 @@ int volume_group_check_node(const struct node *n, const struct service *svc,
     }
     return 0;
 }
+
+const char *volume_group_find_second_copy(const struct task *t,
+                                          char buf[static TEMPLATE_VOLUME_MAX]) {
+    const struct node *n = t->node;
+    for (size_t i = 0; n && i < t->def->def->n_mounts; i++) {
+        const Orlop__Volume *v = pinning_volume(t->spec, t->def, i);
+        const char *volume = v ? volname_of(v, t->def->def, t->slot, buf) : NULL;
+        const char *home = volume ? locality_node(n->state, volume) : NULL;
+        if (!home || str_eq(home, n->name)) continue;
+        if (!data_records_diverged_volume(n->state, volume, n->name)) return volume;
+    }
+    return NULL;
+}

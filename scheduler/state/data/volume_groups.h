@@ -4,6 +4,7 @@
 #ifndef ORLOP_SCHEDULER_STATE_DATA_VOLUME_GROUPS_H
 #define ORLOP_SCHEDULER_STATE_DATA_VOLUME_GROUPS_H
 
+#include "proto/model/template.h"
 #include "scheduler/state/state.h"
 
 /* The node that has, or is about to get, a volume of the group of DEF; NULL: none. PLANNED maps the names of the volumes
@@ -17,5 +18,8 @@ must_use int volume_group_plan_node(struct map *planned, const struct spec *spec
 must_use int volume_group_check_node(const struct node *n, const struct service *svc,
                                      const struct spec *spec, const struct spec_service *def,
                                      uint32_t slot, struct err *why);
+/* A volume of which T has such a copy, because an older release has placed it; NULL: none. */
+const char *volume_group_find_second_copy(const struct task *t,
+                                          char buf[static TEMPLATE_VOLUME_MAX]);
 
 #endif
