@@ -10,7 +10,7 @@ from steps.kind import step
 from steps.releases import announce
 from world import Copy, World
 
-SCOPES = "app app db path"
+SCOPES = "app app db volume path"
 KEEP_ONE = "--keep-last 1 --keep-daily 0 --keep-weekly 0 --keep-monthly 0"
 SPARE = 4  # the machine of the second cluster
 
@@ -32,14 +32,14 @@ async def restore(world: World, copy: Copy, scope: str, older_form: bool = False
     for name in copy.circumstances:
         world.span(f"saved:{name}", "rollout")
     latest = world.latest
-    if scope != "path":
+    if scope in ("app", "db"):
         announce(world, copy.release)
     if scope == "db":
         world.history.deployed |= app.with_password_of(world.history.deployed, copy.release)
     if scope != "app":
         world.latest = latest  # db may keep its old revision until the next deployment
     line = f"app rollback --binds --{'backup' if copy.source.isdigit() else 'snapshot'}" if older_form else "restore --from"
-    selection = {"app": "", "db": "db", "path": "db --path /data/rows"}[scope]
+    selection = {"app": "", "db": "db", "volume": f"{app.NAME}_data", "path": "db --path /data/rows"}[scope]
     command = await reset(world, f"{line} {copy.source} {app.NAME} {selection}", world.stores if scope == "app" else ["db"], copy.start)
     for node, store in re.findall(r"node m(\d) is unreachable, but (\w+) may still be serving", command.output):
         world.history.divergences.append(Divergence(command.start, inf, store, int(node)))
