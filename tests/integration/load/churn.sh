@@ -119,9 +119,11 @@ for r in $all_roles; do
     [ "$now" -le $((pss_before[$r] * 3 / 2 + 2048 + metrics)) ] || fail "$r grows: ${pss_before[$r]} KiB, then $now KiB"
 done
 if [ -n "$snapshot_first" ]; then
-    echo "the scheduler's state: $snapshot_first bytes, then $(snapshot_bytes)"
+    # The Raft snapshot also carries the audit log, with about 70 bytes for each command. test_problems checks its limit.
+    records=$(orlop audit --format json | jq length)
+    echo "the scheduler's state: $snapshot_first bytes, then $(snapshot_bytes) with $records audit records"
     # The last requests of 4,096 clients are in it, about 100 bytes each: each command was one.
     clients=$((started * 3 < 4096 ? started * 3 : 4096))
-    [ "$(snapshot_bytes)" -le $((snapshot_first * 2 + 65536 + clients * 120)) ] || fail "the scheduler's state grows"
+    [ "$(snapshot_bytes)" -le $((snapshot_first * 2 + 65536 + clients * 120 + records * 100)) ] || fail "the scheduler's state grows"
 fi
 node_stop
