@@ -255,7 +255,7 @@ static void plan_server_removal(struct planner *p) {
     size_t parts = (map_len(&p->servers) + ROUTE_DIFF_DELETIONS - 1) / ROUTE_DIFF_DELETIONS;
     const char *key;
     void *state;
-    for (size_t i = 0, n = 0; map_next(&p->servers, &i, &key, &state); n++) {
+    for (size_t i = 0, n = 0; parts && map_next(&p->servers, &i, &key, &state); n++) {
         bool cut = is_on_lost_node(p->t, key) || blocks_backend_reuse(p, key);
         bool due = n % parts == p->t->turn % parts;
         if (str_eq(state, "0")) NEED(p, "disable server %s", key);
