@@ -381,7 +381,9 @@ static int export_result(struct build *b, const json_t *image, const struct strv
     for (size_t i = 0; i < array_len(push); i++) ensure(strv_add(&args, push[i]) == 0);
     r = run_buildah(b, &args, NULL, NULL, error);
     strv_fini(&args);
-    if (r) return cli_fail(EXIT_FAILED, "%s: %s", b->what->image, error);
+    if (r)
+        return cli_fail(EXIT_FAILED, "%s: %s", b->what->image,
+                        *error ? error : "Buildah could not export the image");
     if (build_result_finish(&b->base, b->images, out, image, names, &err) < 0)
         return cli_fail(EXIT_FAILED, "%s: %s", b->what->image, err.text);
     /* The audit log records the request's name, which replaces those in the archive. */

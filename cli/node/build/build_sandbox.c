@@ -113,8 +113,19 @@ static int enter_and_exec(const struct sandbox *s) {
     return cli_fail(EXIT_FAILED, "%s: %s", s->program, err_text(errno));
 }
 
-static int exit_code(int status) {
-    return status >= 0 && WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_FAILED;
+enum { EXIT_SIGNAL_BASE = 128 };
+
+int build_sandbox_exit_code(int status) {
+    if (status < 0) return EXIT_FAILED;
+    return WIFSIGNALED(status) ? EXIT_SIGNAL_BASE + WTERMSIG(status) : WEXITSTATUS(status);
+}
+
+bool build_sandbox_describe_kill(int exit_code, char ret[static BUILD_SANDBOX_LINE_MAX]) {
+    const int sig = exit_code - EXIT_SIGNAL_BASE;
+    if (sig <= 0) return false;
+    snprintf(ret, BUILD_SANDBOX_LINE_MAX, "the build was killed by signal %d%s", sig,
+             sig == SIGKILL ? " (possibly low on memory)" : "");
+    return true;
 }
 
 /* PID 1 of the sandbox; waits for the network on socket OTHER. slirp4netns keeps the host's root
@@ -128,7 +139,7 @@ static int run_sandbox_init(const struct sandbox *s, int other) {
     if (fd_write_all(other, "+", 1) < 0 || fd_read_full(other, &byte, 1) != 1) return EXIT_FAILED;
     pid_t pid = unshare(CLONE_NEWPID) < 0 ? -1 : fork();
     if (pid < 0) return cli_fail(EXIT_FAILED, "cannot fork: %s", err_text(errno));
-    return pid ? exit_code(program_wait(pid)) : enter_and_exec(s);
+    return pid ? build_sandbox_exit_code(program_wait(pid)) : enter_and_exec(s);
 }
 
 /* --- the supervisor process ------------------------------------------------------------------- */
@@ -168,7 +179,7 @@ static int supervise(const struct sandbox *s) {
     (void) close(ends[0]);
     int status = wait_for_all(pid);
     if (r) return r < 0 ? EXIT_FAILED : r;
-    return exit_code(status);
+    return build_sandbox_exit_code(status);
 }
 
 int build_sandbox_main(int argc, char **argv) {
@@ -320,7 +331,8 @@ int build_sandbox_run(const struct build_sandbox *room, const char *program,
     auto_fd int disk = open(room->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     const bool is_stopped = read_output(&h, from, disk) == -ENOSPC;
     if (is_stopped) kill_sandbox(pid, from);
-    r = exit_code(program_wait(pid));
+    r = build_sandbox_exit_code(program_wait(pid));
+    if (!*ret_error) (void) build_sandbox_describe_kill(r, ret_error);
     if (r && h.quiet) fputs(buf_str(&h.shown), stderr);
     buf_fini(&h.line);
     buf_fini(&h.shown);

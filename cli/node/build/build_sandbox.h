@@ -30,7 +30,7 @@ struct build_sandbox {
 enum { BUILD_SANDBOX_LINE_MAX = 4096 };
 
 /* Runs PROGRAM with ENV added to the environment. Output goes to stderr, except a final "Error: ..." line, which
- * goes to RET_ERROR. Returns the exit code. A setup error is printed and leaves RET_ERROR empty.
+ * goes to RET_ERROR, as does a death by a signal. Returns the exit code. A setup error is printed and leaves RET_ERROR empty.
  * Kills PROGRAM and returns -ENOSPC once the disk has less than DISK_IMAGE_RESERVE_BYTES free. */
 must_use int build_sandbox_run(const struct build_sandbox *room, const char *program,
                                const struct strv *args, const struct strv *env,
@@ -48,6 +48,11 @@ struct outer_sandbox {
 /* Starts this program with ARGV in the sandbox. The caller reaps *RET. */
 must_use int build_sandbox_start_outer(const struct outer_sandbox *how, const char *const argv[],
                                        pid_t *ret, struct err *err);
+
+/* The exit code for the result of program_wait(). The sandbox's processes pass on a signal as 128 + N. */
+int build_sandbox_exit_code(int status);
+/* False unless EXIT_CODE stands for a signal. */
+bool build_sandbox_describe_kill(int exit_code, char ret[static BUILD_SANDBOX_LINE_MAX]);
 
 /* Entry points of the intermediate process. They return an exit code. */
 int build_sandbox_main(int argc, char **argv);

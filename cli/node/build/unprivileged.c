@@ -10,7 +10,6 @@
 #include <sys/mount.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "build_internal.h"
@@ -162,32 +161,34 @@ static int run_sandbox(struct unprivileged_build *b, struct err *err) {
     fd_close(&theirs);
     unprivileged_serve(b, ours);
     fd_close(&ours);
-    const int status = program_wait(pid);
-    return status >= 0 && WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_FAILED;
+    return build_sandbox_exit_code(program_wait(pid));
 }
 
 /* The cause replaces the errors that have followed from it. */
-static int fail_at_limit(char *text) {
+static int fail_with_cause(char *text) {
     auto_free char *owned = need(text);
     builder_channel_set_error(owned);
     return cli_fail(EXIT_FAILED, "%s", owned);
 }
 
 static int explain_failure(const struct unprivileged_build *b, int exit_code) {
-    char size[RENDER_BYTES_MAX];
+    char size[RENDER_BYTES_MAX], killed[BUILD_SANDBOX_LINE_MAX];
     if (b->stop == UNPRIVILEGED_STOP_DISK_LIMIT)
-        return fail_at_limit(mem_printf("the build was stopped at its disk limit of %s "
-                                        "(ORLOP_BUILD_DISK), and the app's build cache was removed",
-                                        render_bytes(b->limits.disk_bytes, size)));
+        return fail_with_cause(
+            mem_printf("the build was stopped at its disk limit of %s "
+                       "(ORLOP_BUILD_DISK), and the app's build cache was removed",
+                       render_bytes(b->limits.disk_bytes, size)));
     if (b->stop == UNPRIVILEGED_STOP_NODE_FULL)
-        return fail_at_limit(mem_printf(
+        return fail_with_cause(mem_printf(
             "the build was stopped, because it would leave less than %d MiB of free space "
             "on its node; `orlop system df` shows what uses it",
             DISK_IMAGE_RESERVE_BYTES >> 20));
     if (confine_builder_has_run_out_of_memory(b->node->cgroup, b->cgroup))
-        return fail_at_limit(
+        return fail_with_cause(
             mem_printf("the build has run out of memory; its limit is %s (ORLOP_BUILD_MEMORY)",
                        render_bytes(b->limits.memory_bytes, size)));
+    if (!b->stop && build_sandbox_describe_kill(exit_code, killed))
+        return fail_with_cause(mem_strdup(killed));
     return exit_code;
 }
 

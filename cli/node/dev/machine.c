@@ -160,6 +160,8 @@ static int run_in_child(int (*run)(const struct machine_call *e), const struct m
         _exit(r);
     }
     int status = program_wait(pid);
+    if (status >= 0 && WIFSIGNALED(status) && WTERMSIG(status) != SIGPIPE)
+        return cli_fail(EXIT_FAILED, "the command was killed by signal %d", WTERMSIG(status));
     return status >= 0 && WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_FAILED;
 }
 

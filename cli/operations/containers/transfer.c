@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/wait.h>
@@ -87,5 +88,8 @@ int transfer_close_and_wait(struct transfer *t) {
     fd_close(&t->fd);
     while (t->pid > 0 && waitpid(t->pid, &status, 0) < 0 && errno == EINTR) continue;
     t->pid = 0;
+    /* SIGPIPE follows from a failure at the other end, which has been reported. */
+    if (WIFSIGNALED(status) && WTERMSIG(status) != SIGPIPE)
+        return cli_fail(EXIT_FAILED, "the copy was killed by signal %d", WTERMSIG(status));
     return WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_FAILED;
 }

@@ -83,6 +83,14 @@ wait $killed 2>/dev/null
 expect "the devices of an image, to Buildah" closed "$roots"
 none_left() { ! grep -qz "^$ORLOP_STATE_DIR/build/cache" /proc/[0-9]*/cmdline 2>/dev/null; }
 wait_until 20 none_left || fail "processes of a killed build are left"
+# If Buildah alone is killed, as when memory runs out, the build says so.
+"$ORLOP_BUILD/cli/orlop" -f killed.yaml build >second.log 2>&1 &
+killed=$!
+wait_until 60 grep -q '^now' second.log || fail "the step does not start: $(cat second.log)"
+pkill -KILL --oldest --full "^buildah .*--root $ORLOP_STATE_DIR/build/cache " || fail "Buildah does not run"
+wait $killed
+expect "the exit code of a build whose Buildah is killed" 1 $?
+expect_output 0 'the build was killed by signal 9' tail -n 1 second.log
 sed -i 's/ && sleep 1000//' other/Dockerfile
 expect_code 0 orlop -f killed.yaml build
 expect_match "the step before" "Using cache" "$out"

@@ -206,6 +206,11 @@ case_a_build_at_its_limits_harms_no_service() {
 case_a_killed_builder_leaves_nothing_in_the_way() {
     workspace
     start_endless_build blog
+    pkill -KILL --oldest --full "^orlop build --as-unprivileged $ORLOP_RUN_DIR" || fail "the job does not run"
+    ! wait "$client" || fail "the client has succeeded"
+    expect_output 0 "the build was killed by signal 9" cat log
+
+    start_endless_build blog
     kill -KILL "$(pgrep -f -- "--as-builder $ORLOP_STATE_DIR" | tail -n 1)"
     ! wait "$client" || fail "the client has succeeded"
     expect_output 0 "^again$" step blog "echo again"
