@@ -6,7 +6,7 @@ const assert = require("node:assert/strict");
 const { fork } = require("node:child_process");
 const { once } = require("node:events");
 const { setTimeout: delay } = require("node:timers/promises");
-const { Sandbox } = require("e2b-2.62");
+const { Sandbox } = require("e2b-2.68");
 
 const AT_ONCE = 10;
 

@@ -1,6 +1,6 @@
 // The short form of e2b.js for tests/vm/kvm.sh, whose machine is far too slow for the SDK's default timeouts.
 const assert = require("node:assert/strict");
-const { Sandbox } = require("e2b-2.62");
+const { Sandbox } = require("e2b-2.68");
 
 const patient = { requestTimeoutMs: 900_000, timeoutMs: 3_600_000 };
 const run = async (sandbox, command) => (await sandbox.commands.run(command, patient)).stdout.trim();

@@ -33,7 +33,7 @@ case_a_build_installs_a_package() {
     nsenter --net="$test_dir/outside" busybox httpd -f -p 8080 -h mirror &
     # shellcheck disable=SC2064 # the PID is known now
     trap "kill $!" EXIT
-    sdk 'const {Template} = require("e2b-2.62"), patient = {requestTimeoutMs: 600000, timeoutMs: 600000};
+    sdk 'const {Template} = require("e2b-2.68"), patient = {requestTimeoutMs: 600000, timeoutMs: 600000};
         const template = Template().fromImage("sandbox-base")
             .runCmd("rm -f /etc/apt/sources.list.d/*; echo deb [trusted=yes] http://api.example.test:8080 ./ >/etc/apt/sources.list", {user: "root"})
             .aptInstall("greeter");

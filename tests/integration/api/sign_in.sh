@@ -5,7 +5,6 @@
 . "$(dirname "$0")/../../lib/node.sh"
 modules=$("$test_root/tests/clients/install" --path)/node_modules
 [ -d "$modules/oidc-provider" ] || { echo "SKIP: needs tests/clients/install"; exit 77; }
-[ "$(node -p 'parseInt(process.versions.node)')" -ge 20 ] || { echo "SKIP: oidc-provider needs Node.js 20"; exit 77; }
 unset HTTP_PROXY HTTPS_PROXY ALL_PROXY http_proxy https_proxy all_proxy
 export ORLOP_CONFIG_DIR=$test_dir/config ORLOP_HTTP=7380
 cd "$test_dir" || exit 1

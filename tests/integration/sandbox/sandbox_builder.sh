@@ -1,6 +1,6 @@
 #!/bin/bash
 # E2B's template builder (tests/clients/e2b_builder.js) and its CLI, for a tenant whose key can use only sandboxes.
-# ORLOP_E2B_VERSIONS selects the SDK's versions (default 2.62). Arguments select cases.
+# ORLOP_E2B_VERSIONS selects the SDK's versions (default 2.68). Arguments select cases.
 # shellcheck source=tests/lib/microvm_node.sh
 . "$(dirname "$0")/../../lib/microvm_node.sh"
 # shellcheck source=tests/lib/sandbox.sh
@@ -13,7 +13,7 @@ variables=$(orlop sandbox env --role sandboxes) || fail "sandbox env"
 eval "$variables"
 
 case_sdk() {
-    for version in ${ORLOP_E2B_VERSIONS:-2.62}; do
+    for version in ${ORLOP_E2B_VERSIONS:-2.68}; do
         E2B_VERSION=$version node --test-reporter=spec "$test_root/tests/clients/e2b_builder.js" || fail "SDK $version"
         expect_code 0 orlop sandbox template rm built
     done

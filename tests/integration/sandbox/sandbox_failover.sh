@@ -43,7 +43,7 @@ eval "$variables"
 
 # The template is built on m2, and has a disk of its own.
 for m in m1 m3; do expect_code 0 o node cordon $m; done
-sdk 'const {Template} = require("e2b-2.62");
+sdk 'const {Template} = require("e2b-2.68");
     await Template.build(Template().fromImage("base").runCmd("echo built >word").setStartCmd("cp word /dev/shm", "test -s /dev/shm/word"),
         "base", {cpuCount: 1, memoryMB: 192, requestTimeoutMs: 600000})' || fail "the build"
 user=$(create) || fail "sandbox create"

@@ -138,7 +138,7 @@ case_a_failed_pause_loses_nothing() {
 case_example_app() {
     local example=$test_root/deploy/examples/code-runner server
     expect_code 0 orlop -f "$example/compose.yaml" config -q
-    mkdir modules && ln -s "$NODE_PATH/e2b-2.62" modules/e2b && echo "$E2B_API_KEY" >key
+    mkdir modules && ln -s "$NODE_PATH/e2b-2.68" modules/e2b && echo "$E2B_API_KEY" >key
     NODE_PATH=$PWD/modules API_KEY_FILE=key E2B_API_KEY='' node "$example/server.js" &
     server=$!
     # shellcheck disable=SC2064 # the PID is known now

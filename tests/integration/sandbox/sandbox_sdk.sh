@@ -1,6 +1,6 @@
 #!/bin/bash
 # Each public method of E2B's unmodified SDK (tests/clients/e2b.js), for a tenant, after the manual's three commands.
-# ORLOP_E2B_VERSIONS selects the SDK's versions (default 2.62). Arguments are passed to `node`, such as --test-name-pattern.
+# ORLOP_E2B_VERSIONS selects the SDK's versions (default 2.68). Arguments are passed to `node`, such as --test-name-pattern.
 # shellcheck source=tests/lib/microvm_node.sh
 . "$(dirname "$0")/../../lib/microvm_node.sh"
 # shellcheck source=tests/lib/sandbox.sh
@@ -15,7 +15,7 @@ expect_code 0 orlop sandbox template create base --image base --memory 256m --di
 variables=$(orlop sandbox env) || fail "sandbox env"
 eval "$variables"
 
-for version in ${ORLOP_E2B_VERSIONS:-2.62}; do
+for version in ${ORLOP_E2B_VERSIONS:-2.68}; do
     E2B_VERSION=$version node --test-reporter=spec "$@" "$test_root/tests/clients/e2b.js" || fail "SDK $version"
 done
 expect_empty "sandboxes" orlop sandbox ls -q

@@ -32,7 +32,7 @@ export async function read<K extends Name>(
   heard = () => {},
 ) {
   const reader = (await post(name, request, signal)).body?.pipeThrough(new TextDecoderStream()).getReader();
-  for (let rest = ""; reader; ) {
+  for (let rest = ""; reader;) {
     heard();
     const { value } = await reader.read();
     if (value === undefined) break;

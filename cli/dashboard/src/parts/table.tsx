@@ -34,7 +34,7 @@ const WHOLE_MAX = 100; // so many are all there, for the browser's own search an
 const SPARE = 12;
 const ROW_REM = 2.5; // as in table.css
 
-function useWindow(body: RefObject<HTMLElement>, rows: number) {
+function useWindow(body: RefObject<HTMLElement | null>, rows: number) {
   const [[first, shown, height], setSeen] = useState<[number, number, number]>([0, 30, 40]);
   useLayoutEffect(() => {
     if (rows <= WHOLE_MAX) return;
