@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(orlop VERSION 0.6.0 LANGUAGES C DESCRIPTION "Compose files on one machine or a cluster")
 
 option(ORLOP_CLIENT_ONLY "Build only the client: no daemons, node commands or tests" ${APPLE})
@@ -8,9 +8,11 @@ endif()
 
 include(GNUInstallDirs)
 list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/deploy/cmake)
+include(compiler)
 include(options) # orlop_options (warnings, hardening, sanitizers), orlop_generated_options
 include(libraries) # PkgConfig::* targets, nng
 include(protobuf) # orlop_protobuf()
+include(embed) # orlop_embeds()
 
 if(ORLOP_CLIENT_ONLY)
   add_subdirectory(proto EXCLUDE_FROM_ALL)

@@ -8,11 +8,8 @@ file(GLOB_RECURSE pages CONFIGURE_DEPENDS ${manual}/*.md)
 add_custom_command(OUTPUT topics.c DEPENDS ${pages} commands/topics.cmake
   COMMAND ${CMAKE_COMMAND} -DMANUAL=${manual} -DOUTPUT=topics.c -P ${CMAKE_CURRENT_SOURCE_DIR}/commands/topics.cmake VERBATIM)
 add_library(orlop_cli_portable OBJECT ${sources} topics.c)
-# So is the script that `node add` runs on a host.
-file(READ operations/hosts/host.sh script HEX)
-string(REGEX REPLACE ".." "0x\\0," script ${script})
-file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/host_script.inc CONTENT "${script}\n")
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS operations/hosts/host.sh)
+orlop_embeds(${CMAKE_CURRENT_BINARY_DIR}/topics.c)
+orlop_embeds(operations/hosts/host.c)
 set_property(SOURCE commands/cmd_version.c commands/man.c APPEND PROPERTY COMPILE_DEFINITIONS ORLOP_VERSION="${PROJECT_VERSION}")
 target_link_libraries(orlop_cli_portable PUBLIC orlop_options orlop_base orlop_tree orlop_proto orlop_pb_http orlop_pb_sim orlop_bus orlop_compose
   PkgConfig::libuv PkgConfig::jansson orlop_tunnel)

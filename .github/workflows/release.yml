@@ -15,7 +15,7 @@ jobs:
 
   # The client has never run on a Mac. If this job fails, the release goes ahead without its archive.
   macos:
-    runs-on: macos-15
+    runs-on: macos-26
     timeout-minutes: 30
     continue-on-error: true
     steps:
@@ -39,7 +39,7 @@ jobs:
     timeout-minutes: 180
     container: debian:12
     steps:
-      - run: apt-get update -qq && apt-get install -y -qq --no-install-recommends git ca-certificates
+      - run: apt-get update -qq && apt-get install -y -qq --no-install-recommends git ca-certificates bzip2
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # deploy/release clones the repository
@@ -47,7 +47,11 @@ jobs:
       - run: git config --global --add safe.directory '*'
       - name: Check that the tag is the project's version
         run: grep -F "project(orlop VERSION ${GITHUB_REF_NAME#v} " CMakeLists.txt
-      - run: deploy/install-packages build package release kernel npm
+      - uses: mamba-org/setup-micromamba@v3
+        with:
+          init-shell: none
+      - run: deploy/install-toolchain /opt/toolchain && echo /opt/toolchain/bin >>"$GITHUB_PATH"
+      - run: deploy/install-packages build package release kernel
       - run: deploy/release --sources build/dist
       - uses: actions/download-artifact@v7
         with:

@@ -64,6 +64,7 @@ jobs:
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
+      - run: deploy/install-toolchain /opt/toolchain && echo /opt/toolchain/bin >>"$GITHUB_PATH"
       - run: $COMMAND
         env:
           COMMAND: ${{ matrix.command }}

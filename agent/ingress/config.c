@@ -11,14 +11,12 @@
 
 #define HEAD "# orlop routes %d: "
 
-__asm__(".pushsection .rodata\n"
-        ".globl config_script\n"
-        "config_script: .incbin \"" OPTIONS_SCRIPT "\"\n"
-        ".byte 0\n"
-        ".globl config_regex_script\n"
-        "config_regex_script: .incbin \"" REGEX_SCRIPT "\"\n"
-        ".byte 0\n"
-        ".popsection\n");
+const char config_script[] = {
+#embed "options.lua" suffix(, 0)
+};
+const char config_regex_script[] = {
+#embed "regex.lua" suffix(, 0)
+};
 
 /* The buffer holds 48 KiB of headers, for single sign-on cookies. The HTTP/2 window limits an upload to its size per
  * round trip. A connection that fails is retried on another server after a second. A request that was sent is not:

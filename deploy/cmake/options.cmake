@@ -10,7 +10,7 @@ include(CMakeDependentOption)
 cmake_dependent_option(ORLOP_PORTABLE "Link so that deploy/package can make files for glibc 2.34" ON
   "NOT ORLOP_QUICK OR ORLOP_COVERAGE;NOT ORLOP_SANITIZE" OFF)
 
-set(CMAKE_C_STANDARD 17)
+set(CMAKE_C_STANDARD 23)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS ON)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
@@ -48,6 +48,8 @@ add_library(orlop_generated_options INTERFACE)
 target_compile_definitions(orlop_generated_options INTERFACE _GNU_SOURCE)
 target_compile_options(orlop_generated_options INTERFACE -fno-common -fstack-protector-strong
   $<$<NOT:$<PLATFORM_ID:Darwin>>:-fstack-clash-protection>)
+# Without this, GCC's `= {0}` clears only the first member of a union, and no padding. Both reach the kernel, hashes and files.
+target_compile_options(orlop_generated_options INTERFACE $<$<C_COMPILER_ID:GNU>:-fzero-init-padding-bits=all>)
 if(APPLE) # its compiler and linker harden by default
   set(darwin ${PROJECT_SOURCE_DIR}/proto/platform/darwin)
   target_include_directories(orlop_generated_options INTERFACE ${darwin} ${PROJECT_SOURCE_DIR})
@@ -59,7 +61,7 @@ elseif(ORLOP_SANITIZE STREQUAL "")
     $<$<STREQUAL:${CMAKE_SYSTEM_PROCESSOR},aarch64>:-mbranch-protection=standard>
     -ffunction-sections -fdata-sections
     $<$<CONFIG:Release>:-U_FORTIFY_SOURCE> $<$<CONFIG:Release>:-D_FORTIFY_SOURCE=3>
-    $<$<AND:$<CONFIG:Release>,$<C_COMPILER_ID:GNU>>:-ftrivial-auto-var-init=zero>)
+    $<$<CONFIG:Release>:-ftrivial-auto-var-init=zero>)
   # Relocations as bitmaps: every process reads them at its start, and they are 3 KiB instead of 200.
   # The dynamic loader supports them only since glibc 2.36; static programs relocate themselves.
   set(static $<IN_LIST:$<TARGET_PROPERTY:NAME>,orlop-keeper$<SEMICOLON>orlop-guest$<SEMICOLON>orlop-vm>)
@@ -69,7 +71,8 @@ elseif(ORLOP_SANITIZE STREQUAL "")
     $<${quick_link}:-fuse-ld=gold> $<${quick_link}:-Wl,--build-id=none> $<${relr}:-Wl,-z,pack-relative-relocs>)
 elseif(ORLOP_SANITIZE STREQUAL "thread")
   target_compile_options(orlop_generated_options INTERFACE -O1 -fno-omit-frame-pointer -fsanitize=thread)
-  target_link_options(orlop_generated_options INTERFACE -fsanitize=thread)
+  # The dynamic loader would find the library of Debian's older GCC.
+  target_link_options(orlop_generated_options INTERFACE -fsanitize=thread $<$<C_COMPILER_ID:GNU>:-static-libtsan>)
 elseif(ORLOP_SANITIZE STREQUAL "address")
   # One build for the unit tests and the fuzzers: without libFuzzer nobody looks at the coverage.
   if(NOT CMAKE_C_COMPILER_ID STREQUAL "Clang")

@@ -10,6 +10,7 @@ add_custom_command(OUTPUT ${fastpath}
   DEPENDS fastpath.bpf.c fastpath_shared.h probe_frame.h VERBATIM)
 set_property(SOURCE fastpath_load.c APPEND PROPERTY OBJECT_DEPENDS ${fastpath})
 set_property(SOURCE fastpath_load.c APPEND PROPERTY COMPILE_DEFINITIONS FASTPATH_OBJECT="${fastpath}")
+orlop_embeds(fastpath_load.c)
 # The agent's side: everything but attach.c, which is the keeper's.
 add_library(orlop_net STATIC reinject.c conntrack.c devices.c ct_quota.c fastpath.c fastpath_load.c fastpath_maps.c fastpath_flows.c fastpath_attach.c firewall.c firewall_legacy.c firewall_rule.c firewall_scan.c ct_flush.c link_remove.c listeners.c ifname.c net.c netlink.c nft.c overlay.c
   overlay_netlink.c iproute.c rules.c rules_chains.c state.c state_change.c state_peers.c state_view.c uplink.c watch.c

@@ -17,16 +17,12 @@
 #define FLOWS "orlop_flows_1"
 enum { FDS = 10, MAPS_MAX = 16 };
 
-_Static_assert(DEFAULT_OVERLAY_PORT == FASTPATH_PORT && OVERLAY_VNI == FASTPATH_VNI, "the same");
+static_assert(DEFAULT_OVERLAY_PORT == FASTPATH_PORT && OVERLAY_VNI == FASTPATH_VNI, "the same");
 
 /* The compiled fastpath.bpf.c. */
-extern const uint8_t fastpath__object[], fastpath__object_end[];
-__asm__(".pushsection .rodata\n"
-        ".balign 8\n"
-        ".globl fastpath__object, fastpath__object_end\n"
-        "fastpath__object: .incbin \"" FASTPATH_OBJECT "\"\n"
-        "fastpath__object_end:\n"
-        ".popsection\n");
+alignas(8) static const uint8_t fastpath_object[] = {
+#embed FASTPATH_OBJECT
+};
 
 /* The descriptors that outlive the bpf_object: the program, then the maps in the order of
  * map_names. */
@@ -84,9 +80,8 @@ static int dup_descriptors(struct fastpath *f, const struct bpf_object *object, 
 }
 
 int fastpath__load(struct fastpath *f, int table) {
-    size_t size = (size_t) (fastpath__object_end - fastpath__object);
     libbpf_set_print(discard_libbpf_log);
-    struct bpf_object *object = bpf_object__open_mem(fastpath__object, size, NULL);
+    struct bpf_object *object = bpf_object__open_mem(fastpath_object, sizeof fastpath_object, NULL);
     if (!object) return -errno;
     struct bpf_program *program = bpf_object__find_program_by_name(object, FASTPATH_PROGRAM);
     struct bpf_map *flows = bpf_object__find_map_by_name(object, FLOWS);

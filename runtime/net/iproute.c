@@ -18,8 +18,8 @@ enum {
 
 /* --- requests --- */
 
-static int unreachable(struct netlink *rt, bool add, uint32_t subnet, uint32_t prefix_len) {
-    _Alignas(struct nlmsghdr) char buf[256];
+static int request_unreachable(struct netlink *rt, bool add, uint32_t subnet, uint32_t prefix_len) {
+    alignas(struct nlmsghdr) char buf[256];
     struct rtmsg *m;
     struct nlmsghdr *h = netlink_begin(buf, add ? RTM_NEWROUTE : RTM_DELROUTE,
                                        add ? NLM_F_CREATE | NLM_F_EXCL : 0, sizeof *m, &m);
@@ -35,7 +35,7 @@ static int unreachable(struct netlink *rt, bool add, uint32_t subnet, uint32_t p
 }
 
 int iproute_add_task(struct netlink *rt, uint32_t link, uint32_t address, uint32_t gateway) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct rtmsg *m;
     struct nlmsghdr *h = netlink_begin(buf, RTM_NEWROUTE, NLM_F_CREATE | NLM_F_EXCL, sizeof *m, &m);
     m->rtm_family = AF_INET;
@@ -129,7 +129,7 @@ static int survey_route(const struct nlmsghdr *h, void *arg) {
 }
 
 static int remove_one(struct netlink *rt, uint32_t subnet, uint32_t prefix_len, struct err *err) {
-    int r = unreachable(rt, false, subnet, prefix_len);
+    int r = request_unreachable(rt, false, subnet, prefix_len);
     /* It may have been there twice in the dump, or be gone already. */
     return r < 0 && r != -ESRCH ? err_set(err, r, "cannot remove an unreachable route") : 0;
 }
@@ -146,7 +146,7 @@ static int settle(struct netlink *rt, const struct place *p, struct buf *log, st
     char ip[STR_IPV4_MAX];
     if (p->has && p->leads) return remove_one(rt, n->subnet, n->prefix_len, err);
     if (p->has || p->leads) return 0;
-    int r = unreachable(rt, true, n->subnet, n->prefix_len);
+    int r = request_unreachable(rt, true, n->subnet, n->prefix_len);
     if (r == -EEXIST) return 0;
     str_from_ipv4(n->subnet, ip);
     if (r < 0)

@@ -14,6 +14,7 @@ set_tests_properties(check/test_interrupt PROPERTIES ENVIRONMENT "ORLOP_BUILD=${
 orlop_check(test_leftovers)
 orlop_check(test_report)
 orlop_check(test_select)
+orlop_check(test_toolchain)
 orlop_check(lint)
 set_tests_properties(check/lint PROPERTIES TIMEOUT 3600) # on every script, ShellCheck takes a quarter of an hour beside the other tests
 orlop_check(workflows)

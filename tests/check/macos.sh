@@ -9,7 +9,7 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 build=${1:-$work}
 
-cmake -G Ninja --no-warn-unused-cli -S . -B "$build" --toolchain tests/release/macos.cmake -DMACOS="$macos" -DORLOP_WERROR=ON \
+cmake -G Ninja -Wno-unused-cli -S . -B "$build" --toolchain tests/release/macos.cmake -DMACOS="$macos" -DORLOP_WERROR=ON \
     -DCMAKE_BUILD_TYPE=Debug -DCMAKE_C_FLAGS=-g0 >/dev/null
 ninja --quiet -k 0 -C "$build"
 clang-tidy-22 --quiet --warnings-as-errors='*' -p "$build" proto/platform/darwin/*.c

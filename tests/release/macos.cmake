@@ -5,6 +5,7 @@ list(APPEND CMAKE_TRY_COMPILE_PLATFORM_VARIABLES MACOS)
 set(CMAKE_OSX_SYSROOT ${MACOS}/sdk CACHE PATH "")
 set(CMAKE_C_COMPILER clang-22)
 set(CMAKE_C_COMPILER_TARGET arm64-apple-macos13)
+set(CMAKE_CXX_COMPILER_FORCED ON) # protobuf-c enables C++, but its library uses none, and the SDK has no libc++
 set(CMAKE_AR llvm-ar-22 CACHE STRING "")
 set(CMAKE_RANLIB llvm-ranlib-22 CACHE STRING "")
 set(CMAKE_INSTALL_NAME_TOOL llvm-install-name-tool-22 CACHE STRING "")

@@ -4,8 +4,10 @@
 # DIRECTORY keeps the Debian root and its compiler caches for another run.
 set -euo pipefail
 [ "$(id -u),$(uname -m)" = 0,x86_64 ] || { echo "SKIP: needs root on amd64" && exit 77; }
-export PATH=/usr/sbin:/usr/bin:/sbin:/bin
+command -v micromamba >/dev/null || { echo "SKIP: micromamba is not installed" && exit 77; }
 tree=$(cd "$(dirname "$0")/../.." && pwd)
+toolchain=$("$tree/tests/lib/toolchain")
+export PATH=$toolchain/bin:/usr/sbin:/usr/bin:/sbin:/bin
 . "$tree/tests/lib/expect.sh"
 work=$(mktemp -d /var/tmp/orlop-trixie-XXXXXX)
 trap 'rm -rf --one-file-system "$work"' EXIT
@@ -13,7 +15,7 @@ root=$(realpath -m "${1:-$work/root}") release=$work/release
 
 make_root() {
     local list file packages
-    packages=$(for list in build package kernel npm; do "$tree/deploy/packaging/programs" expand "$tree/deploy/packages/$list"; done | xargs)
+    packages=$(for list in build package kernel; do "$tree/deploy/packaging/programs" expand "$tree/deploy/packages/$list"; done | xargs)
     mkdir "$work/sources"
     for file in /etc/apt/sources.list /etc/apt/sources.list.d/debian.sources; do
         [ ! -s $file ] || sed "s/$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)/trixie/g" $file >"$work/sources/${file##*/}"
@@ -29,13 +31,15 @@ make_root() {
 
 in_root() { # ROOT COMMAND...
     # shellcheck disable=SC2016 # for the inner shell
-    unshare --mount --propagation private sh -ec 'for dir in proc dev; do mount --rbind /$dir "$1/$dir"; done; exec chroot "$@"' - "$@"
+    unshare --mount --propagation private sh -ec '
+        for dir in /proc /dev "$0"; do mount --mkdir --rbind "$dir" "$1$dir"; done
+        exec chroot "$@"' "$toolchain" "$@"
 }
 
 [ -d "$root" ] || make_root
 rm -rf "$root"/{src,release}
 git clone --quiet "$tree" "$root/src"
-in_root "$root" env -i PATH=$PATH HOME=/root NODE_EXTRA_CA_CERTS=/etc/ssl/certs/ca-certificates.crt CMAKE_C_COMPILER_LAUNCHER=ccache \
+in_root "$root" env -i PATH="$PATH" HOME=/root NODE_EXTRA_CA_CERTS=/etc/ssl/certs/ca-certificates.crt CMAKE_C_COMPILER_LAUNCHER=ccache \
     CCACHE_BASEDIR=/tmp ORLOP_KERNEL_WORK=/var/cache/kernel /src/deploy/release --arch amd64 /release | tee "$work/output"
 mv "$root/release" "$release"
 

@@ -87,7 +87,7 @@ static int await_running_swap(struct client *c, char *app) {
     q.app = app;
     for (;;) {
         SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-        Orlop__SwapStatusAnswer *now;
+        Orlop__SwapStatusAnswer *now = NULL;
         int r = client_call(c, ORLOP__SNAPSHOT_METHOD__SWAP_STATUS, &q, &a, &now);
         if (r) return r;
         if (!now->swap || now->swap->phase >= ORLOP__SWAP__PHASE__STARTING || *now->blocker)

@@ -16,8 +16,8 @@
 #include "proto/platform/os.h"
 
 static const char script[] = {
-#include "host_script.inc"
-    0};
+#embed "host.sh" suffix(, 0)
+};
 
 enum { SCRIPT_BYTES = 1 << 20, OUTPUT_BYTES = 64 << 10, NO_SUDO = 77 };
 

@@ -1,7 +1,7 @@
 # cmake -DSCHEMA=DIRECTORY -DOUTPUT=FILE -P field_descriptions.cmake: writes the comments of protobuf fields as rows
 # {"Message.field", "description"} for openapi.c, sorted by name. A field's description is the comment on its line, or
 # else the comment directly above it.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 file(GLOB schemas "${SCHEMA}/*.proto")
 set(rows "")
 foreach(schema IN LISTS schemas)
