@@ -3,7 +3,6 @@
 #ifndef ORLOP_AGENT_CDI_EDITS_H
 #define ORLOP_AGENT_CDI_EDITS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

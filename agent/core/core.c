@@ -20,7 +20,7 @@ struct event {
     char (*names)[TASK_ID_MAX];
 };
 
-_Noreturn void core_fatal(const char *what, int code) {
+[[noreturn]] void core_fatal(const char *what, int code) {
     log_error("agent.fatal", "what=\"%s\" err=\"%s\" next=\"restart the agent\"", what,
               err_text(code));
     _Exit(EXIT_FAILURE);

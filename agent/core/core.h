@@ -95,7 +95,7 @@ static inline void core_set_limit_usage(struct core *c, enum node_limit limit, u
 }
 
 /* Logs the error and exits. All durable state is outside the process. */
-_Noreturn void core_fatal(const char *what, int code);
+[[noreturn]] void core_fatal(const char *what, int code);
 /* Returns the allocation P, or exits if it is NULL. */
 void *core_require_alloc(void *p);
 

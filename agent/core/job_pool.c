@@ -2,7 +2,6 @@
 #include "agent/core/job_pool.h"
 
 #include <pthread.h>
-#include <stdbool.h>
 
 #include "proto/base/mem.h"
 

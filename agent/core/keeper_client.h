@@ -8,7 +8,6 @@
 #define ORLOP_AGENT_CORE_KEEPER_CLIENT_H
 
 #include <errno.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <uv.h>
 

@@ -4,7 +4,6 @@
 #ifndef ORLOP_AGENT_DNS_HANDOVER_H
 #define ORLOP_AGENT_DNS_HANDOVER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "proto/base/err.h"

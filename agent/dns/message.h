@@ -5,7 +5,6 @@
 #ifndef ORLOP_AGENT_DNS_MESSAGE_H
 #define ORLOP_AGENT_DNS_MESSAGE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -11,7 +11,6 @@
 #ifndef ORLOP_AGENT_IMAGES_IMAGES_H
 #define ORLOP_AGENT_IMAGES_IMAGES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <uv.h>

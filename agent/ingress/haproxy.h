@@ -6,7 +6,6 @@
 #ifndef ORLOP_AGENT_INGRESS_HAPROXY_H
 #define ORLOP_AGENT_INGRESS_HAPROXY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/buf.h"

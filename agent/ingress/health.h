@@ -4,7 +4,6 @@
 #ifndef ORLOP_AGENT_INGRESS_HEALTH_H
 #define ORLOP_AGENT_INGRESS_HEALTH_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define ROUTE_HEALTH_PATH "/.well-known/orlop/health"

@@ -3,8 +3,6 @@
 #ifndef ORLOP_AGENT_INGRESS_PASSWORD_HASH_H
 #define ORLOP_AGENT_INGRESS_PASSWORD_HASH_H
 
-#include <stdbool.h>
-
 #include "proto/base/err.h"
 
 /* Call first. Loads the host's libcrypt, which HAProxy also needs, so that other nodes do not depend on it. */

@@ -9,7 +9,6 @@
 #ifndef ORLOP_AGENT_LOGS_FORWARD_H
 #define ORLOP_AGENT_LOGS_FORWARD_H
 
-#include <stdbool.h>
 #include <uv.h>
 
 #include "agent.pb-c.h"

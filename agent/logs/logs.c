@@ -39,7 +39,7 @@ enum {
     MESSAGE_MAX = LOGS_BATCH_BYTES + LOGS_BATCH_LINES * LINE_HEAD_MAX,
 };
 
-_Static_assert((int) LOGGING_GREP_MAX <= (int) LOG_PATTERN_MAX, "a valid search text must fit");
+static_assert((int) LOGGING_GREP_MAX <= (int) LOG_PATTERN_MAX, "a valid search text must fit");
 
 struct source { /* one task of a request */
     struct request *request;

@@ -54,7 +54,7 @@ static void on_event(struct logwatch *l, const struct inotify_event *e) {
 }
 
 static void on_readable(uv_poll_t *h, int status, int events) {
-    static _Alignas(struct inotify_event) char buf[EVENTS_BYTES];
+    static alignas(struct inotify_event) char buf[EVENTS_BYTES];
     struct logwatch *l = container_of(h, struct logwatch, poll);
     (void) status;
     (void) events;

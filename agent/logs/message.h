@@ -11,7 +11,6 @@
 #ifndef ORLOP_AGENT_LOGS_MESSAGE_H
 #define ORLOP_AGENT_LOGS_MESSAGE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/buf.h"

@@ -6,7 +6,6 @@
 #ifndef ORLOP_AGENT_LOGS_SYSLOG_FORWARD_H
 #define ORLOP_AGENT_LOGS_SYSLOG_FORWARD_H
 
-#include <stdbool.h>
 #include <uv.h>
 
 #include "agent.pb-c.h"

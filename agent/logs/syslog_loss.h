@@ -5,8 +5,6 @@
 #ifndef ORLOP_AGENT_LOGS_SYSLOG_LOSS_H
 #define ORLOP_AGENT_LOGS_SYSLOG_LOSS_H
 
-#include <stdbool.h>
-
 #include "proto/base/paths.h"
 
 struct syslog_loss_marker {

@@ -3,7 +3,6 @@
 #ifndef ORLOP_AGENT_NETWORK_PORT_OWNER_H
 #define ORLOP_AGENT_NETWORK_PORT_OWNER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

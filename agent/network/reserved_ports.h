@@ -5,7 +5,6 @@
 #ifndef ORLOP_AGENT_NETWORK_RESERVED_PORTS_H
 #define ORLOP_AGENT_NETWORK_RESERVED_PORTS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

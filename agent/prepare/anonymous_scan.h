@@ -5,7 +5,6 @@
 #ifndef ORLOP_AGENT_PREPARE_ANONYMOUS_SCAN_H
 #define ORLOP_AGENT_PREPARE_ANONYMOUS_SCAN_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum { ANONYMOUS_ENTRIES_MAX = 100000, ANONYMOUS_DEPTH_MAX = 32 };

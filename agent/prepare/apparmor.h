@@ -4,8 +4,6 @@
 #ifndef ORLOP_AGENT_PREPARE_APPARMOR_H
 #define ORLOP_AGENT_PREPARE_APPARMOR_H
 
-#include <stdbool.h>
-
 #include "manifest.pb-c.h"
 #include "proto/base/err.h"
 #include "proto/base/paths.h"

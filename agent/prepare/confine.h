@@ -3,8 +3,6 @@
 #ifndef ORLOP_AGENT_PREPARE_CONFINE_H
 #define ORLOP_AGENT_PREPARE_CONFINE_H
 
-#include <stdbool.h>
-
 #include "agent.pb-c.h"
 #include "keeper.pb-c.h"
 #include "proto/base/err.h"

@@ -3,8 +3,6 @@
 #ifndef ORLOP_AGENT_PREPARE_DIRS_H
 #define ORLOP_AGENT_PREPARE_DIRS_H
 
-#include <stdbool.h>
-
 #include "proto/base/err.h"
 #include "proto/base/paths.h"
 #include "runtime/linux/anonymous_volume.h"

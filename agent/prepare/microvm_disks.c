@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <sys/file.h>
 #include <sys/stat.h>
@@ -177,7 +178,7 @@ static bool saved_memory_fits_limit(const char *dir, uint64_t limit) {
     uint64_t bytes = limit ? limit : (uint64_t) DEFAULT_MICROVM_MIB << 20;
     uint64_t left = bytes + bytes / 256 + VMM_STATE_MAX;
     for (size_t i = 0; i < array_len(names); i++)
-        if (__builtin_sub_overflow(left, file_size(dir, names[i]), &left)) return false;
+        if (ckd_sub(&left, left, file_size(dir, names[i]))) return false;
     return true;
 }
 

@@ -5,7 +5,6 @@
 #define ORLOP_AGENT_PREPARE_MICROVM_NODE_H
 
 #include <pthread.h>
-#include <stdbool.h>
 
 #include "agent/prepare/shared_memory.h"
 #include "proto/base/map.h"

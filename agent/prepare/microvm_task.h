@@ -3,7 +3,6 @@
 #ifndef ORLOP_AGENT_PREPARE_MICROVM_TASK_H
 #define ORLOP_AGENT_PREPARE_MICROVM_TASK_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "agent/prepare/dirs.h"

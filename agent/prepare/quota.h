@@ -5,7 +5,6 @@
 #ifndef ORLOP_AGENT_PREPARE_QUOTA_H
 #define ORLOP_AGENT_PREPARE_QUOTA_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/paths.h"

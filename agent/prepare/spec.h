@@ -4,8 +4,6 @@
 #ifndef ORLOP_AGENT_PREPARE_SPEC_H
 #define ORLOP_AGENT_PREPARE_SPEC_H
 
-#include <stdbool.h>
-
 #include "agent.pb-c.h"
 #include "proto/base/buf.h"
 #include "proto/codec/arena.h"

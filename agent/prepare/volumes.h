@@ -6,7 +6,6 @@
 #ifndef ORLOP_AGENT_PREPARE_VOLUMES_H
 #define ORLOP_AGENT_PREPARE_VOLUMES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "api.pb-c.h"

@@ -4,7 +4,6 @@
 #ifndef ORLOP_AGENT_RECONCILE_STALL_H
 #define ORLOP_AGENT_RECONCILE_STALL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* If the deadline is noticed late, leaves time to read the response. It does so once, so that a busy agent still times out. */

@@ -6,7 +6,6 @@
 #ifndef ORLOP_AGENT_RECONCILE_TASK_H
 #define ORLOP_AGENT_RECONCILE_TASK_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "agent.pb-c.h"

@@ -5,7 +5,6 @@
 #ifndef ORLOP_AGENT_STORE_CHANGES_H
 #define ORLOP_AGENT_STORE_CHANGES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "agent.pb-c.h"

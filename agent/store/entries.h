@@ -3,7 +3,6 @@
 #ifndef ORLOP_AGENT_STORE_ENTRIES_H
 #define ORLOP_AGENT_STORE_ENTRIES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "agent.pb-c.h"

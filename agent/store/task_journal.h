@@ -4,7 +4,6 @@
 #ifndef ORLOP_AGENT_STORE_TASK_JOURNAL_H
 #define ORLOP_AGENT_STORE_TASK_JOURNAL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 

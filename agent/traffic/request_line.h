@@ -3,7 +3,6 @@
 #ifndef ORLOP_AGENT_TRAFFIC_REQUEST_LINE_H
 #define ORLOP_AGENT_TRAFFIC_REQUEST_LINE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

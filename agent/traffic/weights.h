@@ -3,8 +3,6 @@
 #ifndef ORLOP_AGENT_TRAFFIC_WEIGHTS_H
 #define ORLOP_AGENT_TRAFFIC_WEIGHTS_H
 
-#include <stdbool.h>
-
 #include "agent.pb-c.h"
 
 enum { WEIGHT_MAX = 256 };

@@ -157,7 +157,7 @@ static bool add_earlier_attempt_counters(const struct paths *p, struct counted *
 
 /* Asks for each interface, because /proc/net/dev lists those of all containers. */
 static void read_final_network_counters(const Orlop__TaskSpec *spec, struct counted *t) {
-    _Static_assert((int) LINK_KINDS == NET_LINK_COUNTERS, "the same counters, in the same order");
+    static_assert((int) LINK_KINDS == NET_LINK_COUNTERS, "the same counters, in the same order");
     /* If the interfaces are gone already, the sums of earlier attempts still carry over. */
     for (size_t i = 0; i < LINK_KINDS; i++)
         t->values[COUNTER_RECEIVED_BYTES + i] = t->values[COUNTER_SENT_BYTES + i] = 0;

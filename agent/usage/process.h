@@ -3,8 +3,6 @@
 #ifndef ORLOP_AGENT_USAGE_PROCESS_H
 #define ORLOP_AGENT_USAGE_PROCESS_H
 
-#include <stdbool.h>
-
 #include "api.pb-c.h"
 #include "proto/codec/arena.h"
 

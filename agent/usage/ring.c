@@ -68,8 +68,8 @@ static bool evict_row(struct usage_ring *h, const char *app) {
         const struct hour_row *row = value;
         bool is_own = owner.set && tenant_same(app, row->app);
         owned += is_own;
-        if (row->last < any.last) any = (__typeof__(any)){key, row->last};
-        if (is_own && row->last < own.last) own = (__typeof__(own)){key, row->last};
+        if (row->last < any.last) any = (typeof(any)){key, row->last};
+        if (is_own && row->last < own.last) own = (typeof(own)){key, row->last};
     }
     key = owned >= USAGE_RING_ROWS / 4 ? own.key : any.key;
     if (key) mem_free(map_del(&h->rows, key));

@@ -3,8 +3,6 @@
 #ifndef ORLOP_AGENT_VOLUMES_MOUNT_SERVER_H
 #define ORLOP_AGENT_VOLUMES_MOUNT_SERVER_H
 
-#include <stdbool.h>
-
 #include "proto/base/err.h"
 #include "runtime/mount/mount.h"
 

@@ -119,7 +119,7 @@ static int lock_context_dir(const char *name) {
 int context_add_to_list_file(const char *name, const char *list, const char *item) {
     auto_strv struct strv items = {0};
     auto_free char *path = context_file_path(name, list);
-    __attribute__((unused)) auto_fd int lock = lock_context_dir(name);
+    [[maybe_unused]] auto_fd int lock = lock_context_dir(name);
     struct buf text;
     context_read_list_file(name, list, &items);
     if (strv_has(&items, item)) return 0;

@@ -9,13 +9,13 @@
 /* The table has the lower-case names of messages. The result of their unpack function gives the C type. */
 #define PB(message) orlop__##message##__unpack(NULL, 0, NULL)
 #define INTERNAL(number, need, effect, tenants, by, node, request, response)                       \
-    typedef __typeof__(request) number##_request;                                                  \
-    typedef __typeof__(response) number##_response;
+    typedef typeof(request) number##_request;                                                      \
+    typedef typeof(response) number##_response;
 #define PUBLIC(number, name, need, effect, tenants, by, node, request, flow, response)             \
     INTERNAL(number, need, effect, tenants, by, node, request, response)
 #include "proto/model/methods.def"
 
-#define METHOD__CONST(pointer_type) const __typeof__(*(pointer_type) NULL) *
+#define METHOD__CONST(pointer_type) const typeof(*(pointer_type) NULL) *
 
 /* Converts REQUEST, which must point to the request type of METHOD, to a ProtobufCMessage pointer. */
 #define METHOD_REQUEST(method, request)                                                            \

@@ -3,8 +3,6 @@
 #ifndef ORLOP_CLI_CLIENT_SCHEDULER_LIST_H
 #define ORLOP_CLI_CLIENT_SCHEDULER_LIST_H
 
-#include <stdbool.h>
-
 #include "agent.pb-c.h"
 #include "proto/codec/arena.h"
 

@@ -4,7 +4,6 @@
 #ifndef ORLOP_CLI_CLIENT_SSH_H
 #define ORLOP_CLI_CLIENT_SSH_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 #include "proto/base/err.h"

@@ -99,7 +99,7 @@ int stored_variables_list_services(struct cli *cli, bool all, struct strv *ret, 
 
 /* --- before a fork --------------------------------------------------------------------------- */
 
-static _Noreturn void fetch_and_write(struct fetch *f, const char *app, int fd) {
+[[noreturn]] static void fetch_and_write(struct fetch *f, const char *app, int fd) {
     size_t len = 0;
     const Orlop__AppVariables *m = fetch_variables(f, app);
     const uint8_t *packed = m ? pb_pack(&m->base, &len) : NULL;

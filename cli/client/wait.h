@@ -5,7 +5,6 @@
 #ifndef ORLOP_CLI_CLIENT_WAIT_H
 #define ORLOP_CLI_CLIENT_WAIT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

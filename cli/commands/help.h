@@ -5,7 +5,6 @@
 #ifndef ORLOP_CLI_COMMANDS_HELP_H
 #define ORLOP_CLI_COMMANDS_HELP_H
 
-#include <stdbool.h>
 #include <stdio.h>
 
 #include "cli/core/cli.h"

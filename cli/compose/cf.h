@@ -10,7 +10,6 @@
 #define ORLOP_CLI_COMPOSE_CF_H
 
 #include <setjmp.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <yaml.h>
@@ -176,12 +175,12 @@ void *cf_alloc(struct compose_project *c, size_t n); /* zeroed */
 char *cf_strndup(struct compose_project *c, const char *s, size_t n);
 char *cf_strdup(struct compose_project *c, const char *s);
 char *cf_printf(struct compose_project *c, const char *fmt, ...) printf_like(2, 3);
-_Noreturn void cf_no_memory(struct compose_project *c);
+[[noreturn]] void cf_no_memory(struct compose_project *c);
 /* For uploads: charges N bytes held elsewhere to the arena's budget. */
 void cf_charge(struct compose_project *c, size_t n);
 void cf_limit_time(struct compose_project *c, unsigned cpu_ms); /* 0: no limit */
 bool cf_is_late(const struct compose_project *c);
-_Noreturn void cf_no_time(struct compose_project *c);
+[[noreturn]] void cf_no_time(struct compose_project *c);
 static inline void cf_tick(struct compose_project *c) {
     enum { TICKS_PER_CHECK = 32 };
     if (c->until_ns && ++c->ticks % TICKS_PER_CHECK == 0 && cf_is_late(c)) cf_no_time(c);

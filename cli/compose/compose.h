@@ -5,7 +5,6 @@
 #ifndef ORLOP_COMPOSE_H
 #define ORLOP_COMPOSE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 

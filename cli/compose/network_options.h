@@ -3,8 +3,6 @@
 #ifndef ORLOP_CLI_COMPOSE_NETWORK_OPTIONS_H
 #define ORLOP_CLI_COMPOSE_NETWORK_OPTIONS_H
 
-#include <stdbool.h>
-
 #include "manifest.pb-c.h"
 
 #define NETWORK_OPTION_HOST_IP "com.docker.network.bridge.host_binding_ipv4"

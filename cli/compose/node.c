@@ -13,11 +13,11 @@
 enum { INDEXED = 12 };
 
 /* Whose cf_guard() runs: a look into a mapping is not told its project. */
-static _Thread_local struct compose_project *guarded;
+static thread_local struct compose_project *guarded;
 
 /* ---- memory and time ---- */
 
-_Noreturn void cf_no_memory(struct compose_project *c) {
+[[noreturn]] void cf_no_memory(struct compose_project *c) {
     ensure(c->jump);
     longjmp(*c->jump, 1);
 }
@@ -35,7 +35,7 @@ bool cf_is_late(const struct compose_project *c) {
     return c->until_ns && clock__ns(CLOCK_THREAD_CPUTIME_ID) > c->until_ns;
 }
 
-_Noreturn void cf_no_time(struct compose_project *c) {
+[[noreturn]] void cf_no_time(struct compose_project *c) {
     static char kind[] = "time",
                 text[] = "the project takes too long to read here; `orlop up` has no such limit";
     c->no_memory_kind = kind;

@@ -3,7 +3,6 @@
 #ifndef ORLOP_CLI_COMPOSE_OWNER_H
 #define ORLOP_CLI_COMPOSE_OWNER_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 /* True for the current user, root, and the user who ran sudo. */

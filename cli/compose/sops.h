@@ -4,7 +4,6 @@
 #define ORLOP_CLI_COMPOSE_SOPS_H
 
 #include <errno.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "proto/base/err.h"

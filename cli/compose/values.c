@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <errno.h>
 #include <math.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -43,8 +44,7 @@ static const char *duration_part(const char **s, uint64_t *total) {
     double fraction = 0, scale = 1;
     size_t digits = 0;
     for (; isdigit((unsigned char) *p); p++, digits++)
-        if (__builtin_mul_overflow(whole, 10, &whole) ||
-            __builtin_add_overflow(whole, (uint64_t) (*p - '0'), &whole))
+        if (ckd_mul(&whole, whole, 10) || ckd_add(&whole, whole, (uint64_t) (*p - '0')))
             return "out of range";
     if (*p == '.')
         for (p++; isdigit((unsigned char) *p); p++, digits++) {
@@ -54,10 +54,9 @@ static const char *duration_part(const char **s, uint64_t *total) {
     if (!digits) return "a number is missing";
     size_t len = unit(p, &ns);
     if (!len || isalpha((unsigned char) p[len])) return *p ? "unknown unit" : "missing unit";
-    if (__builtin_mul_overflow(whole, ns, &v)) return "out of range";
+    if (ckd_mul(&v, whole, ns)) return "out of range";
     if (isfinite(scale)) v += (uint64_t) (fraction * ((double) ns / scale));
-    if (__builtin_add_overflow(*total, v, total) || *total > (uint64_t) INT64_MAX)
-        return "out of range";
+    if (ckd_add(total, *total, v) || *total > (uint64_t) INT64_MAX) return "out of range";
     *s = p + len;
     return NULL;
 }

@@ -4,7 +4,6 @@
 #ifndef ORLOP_CLI_CORE_ARGS_H
 #define ORLOP_CLI_CORE_ARGS_H
 
-#include <stdbool.h>
 #include <stdio.h>
 
 #include "cli.h"

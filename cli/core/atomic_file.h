@@ -3,7 +3,6 @@
 #ifndef ORLOP_CLI_CORE_ATOMIC_FILE_H
 #define ORLOP_CLI_CORE_ATOMIC_FILE_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 #include "proto/base/err.h"

@@ -5,7 +5,6 @@
 #ifndef ORLOP_CLI_CORE_CLI_H
 #define ORLOP_CLI_CORE_CLI_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "exit_codes.h"

@@ -5,7 +5,6 @@
 #ifndef ORLOP_CLI_CORE_FDIO_H
 #define ORLOP_CLI_CORE_FDIO_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <uv.h>
 

@@ -3,8 +3,6 @@
 #ifndef ORLOP_CLI_CORE_OUTPUT_STYLE_H
 #define ORLOP_CLI_CORE_OUTPUT_STYLE_H
 
-#include <stdbool.h>
-
 #include "proto/base/err.h"
 
 /* NULL means auto-detect. Returns -EINVAL for an unknown value. */

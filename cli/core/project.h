@@ -3,8 +3,6 @@
 #ifndef ORLOP_CLI_CORE_PROJECT_H
 #define ORLOP_CLI_CORE_PROJECT_H
 
-#include <stdbool.h>
-
 #include "cli.h"
 #include "cli/compose/compose.h"
 

@@ -4,7 +4,6 @@
 #define ORLOP_CLI_DOCKER_CREATE_PARTS_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "manifest.pb-c.h"
 #include "proto/base/buf.h"

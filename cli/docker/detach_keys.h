@@ -3,8 +3,6 @@
 #ifndef ORLOP_CLI_DOCKER_DETACH_KEYS_H
 #define ORLOP_CLI_DOCKER_DETACH_KEYS_H
 
-#include <stdbool.h>
-
 #include "proto/base/buf.h"
 
 struct detach_keys {

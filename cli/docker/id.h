@@ -3,8 +3,6 @@
 #ifndef ORLOP_CLI_DOCKER_ID_H
 #define ORLOP_CLI_DOCKER_ID_H
 
-#include <stdbool.h>
-
 enum { DOCKER_ID_MAX = 65 };
 /* Derives 64 hex digits from TEXT, such as a network name. Returns RET. */
 char *docker_id_from_hash(const char *text, char ret[static DOCKER_ID_MAX]);

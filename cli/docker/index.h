@@ -4,8 +4,6 @@
 #ifndef ORLOP_CLI_DOCKER_INDEX_H
 #define ORLOP_CLI_DOCKER_INDEX_H
 
-#include <stdbool.h>
-
 #include "api.pb-c.h"
 #include "proto/base/map.h"
 

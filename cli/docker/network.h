@@ -5,7 +5,6 @@
 #define ORLOP_CLI_DOCKER_NETWORK_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "api.pb-c.h"
 #include "id.h"

@@ -6,7 +6,6 @@
 #define ORLOP_CLI_DOCKER_SCHEMA_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "proto/base/err.h"
 

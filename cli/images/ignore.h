@@ -4,8 +4,6 @@
 #ifndef ORLOP_CLI_IMAGES_IGNORE_H
 #define ORLOP_CLI_IMAGES_IGNORE_H
 
-#include <stdbool.h>
-
 #include "proto/base/err.h"
 #include "proto/base/str.h"
 

@@ -9,8 +9,6 @@
 #ifndef ORLOP_CLI_REGISTRY_AUTH_H
 #define ORLOP_CLI_REGISTRY_AUTH_H
 
-#include <stdbool.h>
-
 #include "registry_file.h"
 
 struct registry_login {

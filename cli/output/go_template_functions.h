@@ -4,7 +4,6 @@
 #define ORLOP_CLI_OUTPUT_GO_TEMPLATE_FUNCTIONS_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "proto/base/buf.h"
 #include "proto/base/err.h"

@@ -3,7 +3,6 @@
 #ifndef ORLOP_CLI_OUTPUT_LOG_CURSOR_H
 #define ORLOP_CLI_OUTPUT_LOG_CURSOR_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "api.pb-c.h"

@@ -4,7 +4,6 @@
 #ifndef ORLOP_CLI_OUTPUT_MARKDOWN_H
 #define ORLOP_CLI_OUTPUT_MARKDOWN_H
 
-#include <stdbool.h>
 #include <stdio.h>
 
 enum markdown_kind {

@@ -3,7 +3,6 @@
 #ifndef ORLOP_CLI_OUTPUT_PROGRESS_H
 #define ORLOP_CLI_OUTPUT_PROGRESS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "proto/base/map.h"

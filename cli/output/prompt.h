@@ -4,8 +4,6 @@
 #ifndef ORLOP_CLI_OUTPUT_PROMPT_H
 #define ORLOP_CLI_OUTPUT_PROMPT_H
 
-#include <stdbool.h>
-
 #include "proto/base/err.h"
 #include "proto/identity/passphrase.h"
 

@@ -3,7 +3,6 @@
 #ifndef ORLOP_PROTO_BASE_CIDR_H
 #define ORLOP_PROTO_BASE_CIDR_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -33,6 +33,6 @@ const char *err_text(int code);
 
 /* Abort with file and line: for our own bugs only, never for what input, kernel or peers did. */
 #define ensure(x) ((x) ? (void) 0 : err_ensure_failed(#x, __FILE__, __LINE__))
-_Noreturn void err_ensure_failed(const char *what, const char *file, int line);
+[[noreturn]] void err_ensure_failed(const char *what, const char *file, int line);
 
 #endif

@@ -4,7 +4,6 @@
 #define ORLOP_PROTO_BASE_FD_H
 
 #include <dirent.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -3,7 +3,6 @@
 #ifndef ORLOP_PROTO_BASE_HOST_H
 #define ORLOP_PROTO_BASE_HOST_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 

@@ -6,7 +6,6 @@
 #ifndef ORLOP_PROTO_BASE_HOST_SUBNETS_H
 #define ORLOP_PROTO_BASE_HOST_SUBNETS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

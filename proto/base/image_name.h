@@ -6,7 +6,6 @@
 #ifndef ORLOP_PROTO_BASE_IMAGE_NAME_H
 #define ORLOP_PROTO_BASE_IMAGE_NAME_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "err.h"

@@ -3,7 +3,6 @@
 #ifndef ORLOP_PROTO_BASE_LIST_H
 #define ORLOP_PROTO_BASE_LIST_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "mem.h"

@@ -2,6 +2,7 @@
 #include "mem.h"
 
 #include <stdarg.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -32,7 +33,7 @@ void *mem_array(size_t n, size_t size) {
 
 void *mem_resize(void *p, size_t n, size_t size) {
     size_t bytes;
-    if (fails() || __builtin_mul_overflow(n, size, &bytes)) return NULL;
+    if (fails() || ckd_mul(&bytes, n, size)) return NULL;
     return realloc(p, bytes ? bytes : 1);
 }
 

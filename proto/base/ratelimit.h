@@ -5,7 +5,6 @@
 #ifndef ORLOP_PROTO_BASE_RATELIMIT_H
 #define ORLOP_PROTO_BASE_RATELIMIT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct ratelimit {

@@ -3,7 +3,6 @@
 #ifndef ORLOP_PROTO_BASE_SM_H
 #define ORLOP_PROTO_BASE_SM_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "err.h"

@@ -2,6 +2,7 @@
 #include "str.h"
 
 #include <errno.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -23,8 +24,7 @@ int str_to_u64(const char *s, uint64_t max, uint64_t *ret) {
     for (; *s; s++) {
         if (*s < '0' || *s > '9') return -EINVAL;
         uint64_t digit = (uint64_t) (*s - '0');
-        if (__builtin_mul_overflow(v, (uint64_t) 10, &v) || __builtin_add_overflow(v, digit, &v))
-            return -ERANGE;
+        if (ckd_mul(&v, v, (uint64_t) 10) || ckd_add(&v, v, digit)) return -ERANGE;
     }
     if (v > max) return -ERANGE;
     *ret = v;

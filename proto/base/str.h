@@ -3,7 +3,6 @@
 #ifndef ORLOP_PROTO_BASE_STR_H
 #define ORLOP_PROTO_BASE_STR_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>

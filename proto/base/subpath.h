@@ -3,7 +3,6 @@
 #ifndef ORLOP_PROTO_BASE_SUBPATH_H
 #define ORLOP_PROTO_BASE_SUBPATH_H
 
-#include <stdbool.h>
 #include <string.h>
 
 /* PATH relative to DIR: "" if they are equal, NULL if PATH is outside DIR. */

@@ -2,7 +2,6 @@
 #include "proto/base/text.h"
 
 #include <errno.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 

@@ -4,7 +4,6 @@
 #ifndef ORLOP_PROTO_BASE_TIMER_H
 #define ORLOP_PROTO_BASE_TIMER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <uv.h>
 

@@ -2,7 +2,6 @@
 #include "bytes.h"
 
 #include <errno.h>
-#include <stdbool.h>
 #include <string.h>
 
 #include "proto/base/mem.h"

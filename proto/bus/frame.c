@@ -2,7 +2,6 @@
 #include "frame.h"
 
 #include <errno.h>
-#include <stdbool.h>
 #include <string.h>
 
 /* Fields of Envelope, by number (bus.proto). */

@@ -2,7 +2,6 @@
 #include "mailbox.h"
 
 #include <errno.h>
-#include <stdbool.h>
 
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"

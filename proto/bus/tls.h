@@ -6,8 +6,6 @@
 #ifndef ORLOP_PROTO_BUS_TLS_H
 #define ORLOP_PROTO_BUS_TLS_H
 
-#include <stdbool.h>
-
 #include "bus.h"
 #include "bytes.h"
 

@@ -9,7 +9,6 @@
 #ifndef ORLOP_PROTO_BUS_WIRE_H
 #define ORLOP_PROTO_BUS_WIRE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -13,7 +13,7 @@ enum { CHUNK_MIN = 512, CHUNK_MAX = 4096, ALIGNMENT = 16 };
 struct arena_chunk {
     struct arena_chunk *next;
     size_t used, cap;
-    _Alignas(ALIGNMENT) unsigned char data[];
+    alignas(ALIGNMENT) unsigned char data[];
 };
 
 static void *take_from(struct arena *a, size_t n) {

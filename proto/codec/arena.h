@@ -5,7 +5,6 @@
 #define ORLOP_PROTO_CODEC_ARENA_H
 
 #include <protobuf-c/protobuf-c.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "sanitize.h"
 
-#include <stdbool.h>
-
 #include "proto/base/str.h"
 
 struct cursor {

@@ -7,7 +7,6 @@
 #define ORLOP_PROTO_GUEST_FRAME_H
 
 #include <protobuf-c/protobuf-c.h>
-#include <stdbool.h>
 
 #include "proto/base/buf.h"
 #include "proto/base/err.h"

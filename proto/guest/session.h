@@ -8,7 +8,6 @@
 #ifndef ORLOP_PROTO_GUEST_SESSION_H
 #define ORLOP_PROTO_GUEST_SESSION_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "guest.pb-c.h"

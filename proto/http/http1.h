@@ -3,7 +3,6 @@
 #ifndef ORLOP_PROTO_HTTP_HTTP1_H
 #define ORLOP_PROTO_HTTP_HTTP1_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

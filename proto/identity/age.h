@@ -5,7 +5,6 @@
 #ifndef ORLOP_PROTO_AGE_H
 #define ORLOP_PROTO_AGE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

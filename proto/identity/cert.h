@@ -5,7 +5,6 @@
 #ifndef ORLOP_PROTO_IDENTITY_CERT_H
 #define ORLOP_PROTO_IDENTITY_CERT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

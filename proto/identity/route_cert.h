@@ -4,7 +4,6 @@
 #ifndef ORLOP_PROTO_IDENTITY_ROUTE_CERT_H
 #define ORLOP_PROTO_IDENTITY_ROUTE_CERT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/buf.h"

@@ -6,7 +6,6 @@
 #ifndef ORLOP_PROTO_IDENTITY_SEAL_H
 #define ORLOP_PROTO_IDENTITY_SEAL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

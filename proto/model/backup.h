@@ -3,8 +3,6 @@
 #ifndef ORLOP_PROTO_MODEL_BACKUP_H
 #define ORLOP_PROTO_MODEL_BACKUP_H
 
-#include <stdbool.h>
-
 #include "backup.pb-c.h"
 #include "proto/base/err.h"
 #include "proto/codec/arena.h"

@@ -5,8 +5,6 @@
 #ifndef ORLOP_PROTO_MODEL_BUILT_IMAGE_H
 #define ORLOP_PROTO_MODEL_BUILT_IMAGE_H
 
-#include <stdbool.h>
-
 #define BUILT_IMAGE_PREFIX "built.invalid/"
 
 /* The stored name of the image that APP builds as NAME. NULL if NAME is invalid, too long or has a digest. Free it. */

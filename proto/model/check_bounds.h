@@ -3,7 +3,6 @@
 #ifndef ORLOP_PROTO_MODEL_CHECK_BOUNDS_H
 #define ORLOP_PROTO_MODEL_CHECK_BOUNDS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

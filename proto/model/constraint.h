@@ -4,8 +4,6 @@
 #ifndef ORLOP_PROTO_MODEL_CONSTRAINT_H
 #define ORLOP_PROTO_MODEL_CONSTRAINT_H
 
-#include <stdbool.h>
-
 #include "proto/base/err.h"
 #include "proto/base/map.h"
 

@@ -4,7 +4,6 @@
 #ifndef ORLOP_PROTO_MODEL_DEFAULTS_H
 #define ORLOP_PROTO_MODEL_DEFAULTS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

@@ -5,8 +5,6 @@
 #ifndef ORLOP_PROTO_MODEL_DOCKER_SOCKET_H
 #define ORLOP_PROTO_MODEL_DOCKER_SOCKET_H
 
-#include <stdbool.h>
-
 #include "manifest.pb-c.h"
 
 /* Mount source for tenants. This path cannot exist, so an older node skips the mount instead of exposing its own

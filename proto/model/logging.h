@@ -5,7 +5,6 @@
 #ifndef ORLOP_PROTO_MODEL_LOGGING_H
 #define ORLOP_PROTO_MODEL_LOGGING_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "manifest.pb-c.h"

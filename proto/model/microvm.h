@@ -4,7 +4,6 @@
 #ifndef ORLOP_PROTO_MODEL_MICROVM_H
 #define ORLOP_PROTO_MODEL_MICROVM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

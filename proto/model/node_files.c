@@ -72,7 +72,7 @@ int probe_result_save(const struct paths *p, const struct probe_result *result) 
 }
 
 void probe_result_load(const struct paths *p, struct probe_result *ret) {
-    _Static_assert(NODE_PATH_TEXT_MAX == 512, "the field widths below");
+    static_assert(NODE_PATH_TEXT_MAX == 512, "the field widths below");
     char path[PATHS_FULL_MAX];
     auto_free char *text = NULL;
     *ret = (struct probe_result){.state = PROBES_UNKNOWN};

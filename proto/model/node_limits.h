@@ -4,7 +4,6 @@
 #ifndef ORLOP_PROTO_MODEL_NODE_LIMITS_H
 #define ORLOP_PROTO_MODEL_NODE_LIMITS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* These numbers are sent in LimitUsage.limit, so add new ones at the end. */

@@ -3,8 +3,6 @@
 #ifndef ORLOP_PROTO_MODEL_REQUEST_COUNTS_H
 #define ORLOP_PROTO_MODEL_REQUEST_COUNTS_H
 
-#include <stdbool.h>
-
 #include "proto/codec/arena.h"
 #include "traffic.pb-c.h"
 

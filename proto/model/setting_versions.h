@@ -5,8 +5,6 @@
 #ifndef ORLOP_PROTO_MODEL_SETTING_VERSIONS_H
 #define ORLOP_PROTO_MODEL_SETTING_VERSIONS_H
 
-#include <stdbool.h>
-
 #include "manifest.pb-c.h"
 #include "proto/base/err.h"
 

@@ -5,8 +5,6 @@
 #ifndef ORLOP_PROTO_MODEL_SETTINGS_H
 #define ORLOP_PROTO_MODEL_SETTINGS_H
 
-#include <stdbool.h>
-
 #include "keeper.pb-c.h"
 #include "manifest.pb-c.h"
 #include "proto/base/err.h"

@@ -4,7 +4,6 @@
 #ifndef ORLOP_PROTO_MODEL_SHARED_NS_H
 #define ORLOP_PROTO_MODEL_SHARED_NS_H
 
-#include <stdbool.h>
 #include <string.h>
 
 #include "manifest.pb-c.h"

@@ -4,8 +4,6 @@
 #ifndef ORLOP_PROTO_MODEL_STANDBY_H
 #define ORLOP_PROTO_MODEL_STANDBY_H
 
-#include <stdbool.h>
-
 #include "manifest.pb-c.h"
 #include "proto/base/err.h"
 

@@ -6,7 +6,6 @@
 #ifndef ORLOP_PROTO_MODEL_TEMPLATE_H
 #define ORLOP_PROTO_MODEL_TEMPLATE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -5,7 +5,6 @@
 #ifndef ORLOP_PROTO_MODEL_TENANT_H
 #define ORLOP_PROTO_MODEL_TENANT_H
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 

@@ -5,8 +5,6 @@
 #ifndef ORLOP_PROTO_MODEL_TENANT_IMAGE_H
 #define ORLOP_PROTO_MODEL_TENANT_IMAGE_H
 
-#include <stdbool.h>
-
 #include "proto/base/image_name.h"
 
 /* FULL is normalized by image_name_parse(). */

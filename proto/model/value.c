@@ -97,7 +97,7 @@ int value_container(const char *s, struct err *err) {
  * here: what a task makes of it is cut to what the kernel takes. */
 int value_hostname(const char *s, struct err *err) {
     static const struct template_values letters = {{"x", "x", "x", "x", "x", "x"}};
-    _Static_assert(TEMPLATE__COUNT == 6, "a letter for each placeholder");
+    static_assert(TEMPLATE__COUNT == 6, "a letter for each placeholder");
     char host[CHECK_HOSTNAME_MAX + 2]; /* one more than is allowed: longer is seen */
     (void) template_expand(s, &letters, host, sizeof host);
     size_t n = 0;

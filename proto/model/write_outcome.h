@@ -5,7 +5,6 @@
 #define ORLOP_PROTO_MODEL_WRITE_OUTCOME_H
 
 #include <errno.h>
-#include <stdbool.h>
 
 #include "proto/base/err.h"
 #include "proto/base/str.h"

@@ -4,8 +4,6 @@
 #ifndef ORLOP_PROTO_PLATFORM_DIRWATCH_H
 #define ORLOP_PROTO_PLATFORM_DIRWATCH_H
 
-#include <stdbool.h>
-
 #include "proto/base/err.h"
 
 struct dirwatch_event {

@@ -23,7 +23,7 @@ int dirwatch_add(int fd, const char *dir) {
 }
 
 int dirwatch_read(int fd, int (*each)(void *ctx, const struct dirwatch_event *e), void *ctx) {
-    _Alignas(struct inotify_event) char batch[BATCH_BYTES];
+    alignas(struct inotify_event) char batch[BATCH_BYTES];
     ssize_t n = read(fd, batch, sizeof batch);
     int r = 0;
     for (char *p = batch; n > 0 && p < batch + n && r >= 0;) {

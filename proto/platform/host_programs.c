@@ -20,7 +20,7 @@
 const struct host_program host_programs[] = {
 #include "host_programs.inc"
     {0}};
-_Static_assert(sizeof host_programs <= HOST_PROGRAMS_MAX * sizeof *host_programs, "too many rows");
+static_assert(sizeof host_programs <= HOST_PROGRAMS_MAX * sizeof *host_programs, "too many rows");
 
 const struct host_program *host_program_named(const char *name) {
     for (const struct host_program *p = host_programs; p->name; p++)

@@ -3,7 +3,6 @@
 #ifndef ORLOP_PROTO_PLATFORM_MOUNTINFO_H
 #define ORLOP_PROTO_PLATFORM_MOUNTINFO_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/err.h"

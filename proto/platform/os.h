@@ -7,7 +7,6 @@
 #define ORLOP_PROTO_PLATFORM_OS_H
 
 #include <fcntl.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -2,7 +2,6 @@
 #include "os_names.h"
 
 #include <errno.h>
-#include <stdbool.h>
 #include <string.h>
 #include <strings.h>
 
@@ -85,7 +84,7 @@ static const char *const cap_names[] = {
 };
 #ifdef __linux__
 #include <linux/capability.h>
-_Static_assert(array_len(cap_names) == CAP_LAST_CAP + 1, "one name per capability");
+static_assert(array_len(cap_names) == CAP_LAST_CAP + 1, "one name per capability");
 #endif
 
 uint64_t os_default_capabilities(void) {

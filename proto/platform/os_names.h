@@ -4,7 +4,6 @@
 #ifndef ORLOP_PROTO_PLATFORM_OS_NAMES_H
 #define ORLOP_PROTO_PLATFORM_OS_NAMES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/err.h"

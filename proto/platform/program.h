@@ -3,7 +3,6 @@
 #ifndef ORLOP_PROTO_PLATFORM_PROGRAM_H
 #define ORLOP_PROTO_PLATFORM_PROGRAM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

@@ -5,7 +5,6 @@
 #define ORLOP_PROTO_PLATFORM_SYS_H
 
 #include <linux/openat2.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

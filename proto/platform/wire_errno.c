@@ -33,9 +33,9 @@ enum { LAST_SHARED = 34, DARWIN_EOPNOTSUPP = 102, LINUX_ENOTSUP = 95 };
 
 /* The compiler of each platform checks that platform's column. */
 #ifdef __APPLE__
-#define CHECK(name, on_linux, on_darwin) _Static_assert((name) == (on_darwin), #name);
+#define CHECK(name, on_linux, on_darwin) static_assert((name) == (on_darwin), #name);
 #else
-#define CHECK(name, on_linux, on_darwin) _Static_assert((name) == (on_linux), #name);
+#define CHECK(name, on_linux, on_darwin) static_assert((name) == (on_linux), #name);
 #endif
 DIFFERENT_VALUES(CHECK)
 

@@ -5,7 +5,6 @@
 #ifndef ORLOP_PROTO_VALIDATE_CHECK_H
 #define ORLOP_PROTO_VALIDATE_CHECK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "agent.pb-c.h"

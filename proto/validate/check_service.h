@@ -3,8 +3,6 @@
 #ifndef ORLOP_PROTO_VALIDATE_CHECK_SERVICE_H
 #define ORLOP_PROTO_VALIDATE_CHECK_SERVICE_H
 
-#include <stdbool.h>
-
 #include "manifest.pb-c.h"
 #include "proto/base/err.h"
 #include "proto/base/map.h"

@@ -3,8 +3,6 @@
 #ifndef ORLOP_PROTO_VALIDATE_HOST_ACCESS_H
 #define ORLOP_PROTO_VALIDATE_HOST_ACCESS_H
 
-#include <stdbool.h>
-
 #include "manifest.pb-c.h"
 
 /* WHAT is a constant, such as "a bind mount". DETAIL, such as its path, may be "" and is valid during the call.

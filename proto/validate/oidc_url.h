@@ -3,7 +3,6 @@
 #ifndef ORLOP_PROTO_VALIDATE_OIDC_URL_H
 #define ORLOP_PROTO_VALIDATE_OIDC_URL_H
 
-#include <stdbool.h>
 #include <string.h>
 
 #include "proto/base/str.h"

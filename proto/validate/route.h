@@ -4,8 +4,6 @@
 #ifndef ORLOP_PROTO_VALIDATE_ROUTE_H
 #define ORLOP_PROTO_VALIDATE_ROUTE_H
 
-#include <stdbool.h>
-
 #include "manifest.pb-c.h"
 #include "proto/base/err.h"
 #include "proto/base/str.h"

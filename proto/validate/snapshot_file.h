@@ -3,7 +3,6 @@
 #ifndef ORLOP_PROTO_VALIDATE_SNAPSHOT_FILE_H
 #define ORLOP_PROTO_VALIDATE_SNAPSHOT_FILE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/err.h"

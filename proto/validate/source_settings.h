@@ -3,8 +3,6 @@
 #ifndef ORLOP_PROTO_VALIDATE_SOURCE_SETTINGS_H
 #define ORLOP_PROTO_VALIDATE_SOURCE_SETTINGS_H
 
-#include <stdbool.h>
-
 #include "proto/base/err.h"
 #include "source.pb-c.h"
 

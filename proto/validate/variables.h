@@ -3,8 +3,6 @@
 #ifndef ORLOP_PROTO_VALIDATE_VARIABLES_H
 #define ORLOP_PROTO_VALIDATE_VARIABLES_H
 
-#include <stdbool.h>
-
 #include "proto/base/err.h"
 #include "variables.pb-c.h"
 

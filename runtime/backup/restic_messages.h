@@ -3,8 +3,6 @@
 #ifndef ORLOP_RUNTIME_BACKUP_RESTIC_MESSAGES_H
 #define ORLOP_RUNTIME_BACKUP_RESTIC_MESSAGES_H
 
-#include <stdbool.h>
-
 #include "proto/base/err.h"
 
 /* Starts zeroed. */

@@ -4,7 +4,6 @@
 #ifndef ORLOP_RUNTIME_CONFINE_BUILDER_H
 #define ORLOP_RUNTIME_CONFINE_BUILDER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/err.h"

@@ -28,7 +28,7 @@ static int redirect_output_to_null(struct err *err) {
     return 0;
 }
 
-_Noreturn static void wait_and_exit(pid_t child, const sigset_t *awaited) {
+[[noreturn]] static void wait_and_exit(pid_t child, const sigset_t *awaited) {
     for (;;) {
         int status, sig = sigwaitinfo(awaited, NULL);
         if (sig == SIGTERM) (void) kill(child, SIGKILL);

@@ -7,7 +7,6 @@
 #ifndef ORLOP_CONFINE_CONFINE_H
 #define ORLOP_CONFINE_CONFINE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/err.h"

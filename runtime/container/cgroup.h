@@ -7,7 +7,6 @@
 #ifndef ORLOP_CONTAINER_CGROUP_H
 #define ORLOP_CONTAINER_CGROUP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

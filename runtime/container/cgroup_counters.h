@@ -3,7 +3,6 @@
 #ifndef ORLOP_CONTAINER_CGROUP_COUNTERS_H
 #define ORLOP_CONTAINER_CGROUP_COUNTERS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/model/counters.h"

@@ -5,7 +5,6 @@
 #ifndef ORLOP_CONTAINER_CGROUP_TREE_H
 #define ORLOP_CONTAINER_CGROUP_TREE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "cgroup.h"

@@ -382,13 +382,13 @@ static int report(const struct child *c, int code, const char *phase, const stru
 }
 
 /* The keeper is dead. Who reaps us may be pid 1, which tells nobody. */
-_Noreturn static void end_alone(const struct child *c) {
+[[noreturn]] static void end_alone(const struct child *c) {
     if (c->last_word_len) (void) !write(c->last_word_fd, c->last_word, c->last_word_len);
     _exit(EXIT_NOT_STARTED);
 }
 
-_Noreturn static void fail(const struct child *c, int code, const char *phase,
-                           const struct err *e) {
+[[noreturn]] static void fail(const struct child *c, int code, const char *phase,
+                              const struct err *e) {
     if (report(c, code, phase, e) == -EPIPE) end_alone(c);
     _exit(EXIT_NOT_STARTED);
 }
@@ -418,7 +418,7 @@ static int finish(struct child *c, struct err *err) {
 }
 
 /* In the place of the exec. */
-_Noreturn static void resume(struct child *c, struct err *err) {
+[[noreturn]] static void resume(struct child *c, struct err *err) {
     struct container_report rep = {.phase = CRIU_PHASE};
     int r = resume__restore_with_criu(c, &rep.pid, err);
     if (r < 0) fail(c, r, CRIU_PHASE, err);
@@ -427,7 +427,7 @@ _Noreturn static void resume(struct child *c, struct err *err) {
     end_alone(c);
 }
 
-_Noreturn void child__run(struct child *c) {
+[[noreturn]] void child__run(struct child *c) {
     struct err e = {.code = 0};
     for (const struct child_phase *p = c->phases; p->run; p++) {
         int r = p->run(c, &e);

@@ -69,7 +69,7 @@ void child__set_cgroup(struct child *c, const char *parent, const char *name); /
 must_use int child__make_network(struct err *err);
 
 /* Run the phases, report, wait for the go byte if there is one, exec. */
-_Noreturn void child__run(struct child *c);
+[[noreturn]] void child__run(struct child *c);
 
 /* Close all descriptors but 0 to 2 and what the child needs: a waiting child must not keep the
  * pipes of its siblings open. Reset signals. */

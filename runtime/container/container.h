@@ -6,7 +6,6 @@
 #ifndef ORLOP_CONTAINER_H
 #define ORLOP_CONTAINER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

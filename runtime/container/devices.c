@@ -77,7 +77,7 @@ static int copy_one(int from, int to, const char *name, dev_t fs, unsigned depth
 }
 
 static int copy_all(int from, int to, dev_t fs, unsigned depth, struct err *err) {
-    _Alignas(struct entry) char buf[ENTRIES_BYTES];
+    alignas(struct entry) char buf[ENTRIES_BYTES];
     int r = 0;
     for (;;) {
         long n = syscall(SYS_getdents64, from, buf, sizeof buf);

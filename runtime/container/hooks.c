@@ -34,7 +34,7 @@ static void list(char **ret, char *const *v, size_t n) {
     ret[n] = NULL;
 }
 
-_Noreturn static void become(const struct child *c, const struct hook *h) {
+[[noreturn]] static void become(const struct child *c, const struct hook *h) {
     char *argv[WORDS_MAX + 1], *env[WORDS_MAX + 1], *own[] = {h->what->path, NULL};
     sigset_t none;
     list(argv, h->what->args, h->what->n_args);

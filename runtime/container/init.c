@@ -26,7 +26,7 @@ static int reap(pid_t main_pid) {
     }
 }
 
-_Noreturn static void watch(pid_t main_pid, const sigset_t *all) {
+[[noreturn]] static void watch(pid_t main_pid, const sigset_t *all) {
     for (;;) {
         int sig = sigwaitinfo(all, NULL);
         if (sig < 0) continue;

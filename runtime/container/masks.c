@@ -100,7 +100,7 @@ static bool is_roots_alone(int dir, const char *name) {
  * container change them. Links lead to what is a process's own. What the node's users may not read is masked. */
 static int guard_proc(const struct child *c, int *empty, struct err *err) {
     const int root = c->root;
-    _Alignas(struct dirent64) char entries[4096];
+    alignas(struct dirent64) char entries[4096];
     char path[sizeof "proc/" + NAME_MAX];
     auto_fd int proc =
         sys_openat2(root, "proc", O_RDONLY | O_DIRECTORY, 0, RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS);

@@ -6,7 +6,6 @@
 #define ORLOP_CONTAINER_MOUNT_TREE_H
 
 #include <limits.h>
-#include <stdbool.h>
 
 #include "proto/base/err.h"
 

@@ -3,7 +3,6 @@
 #ifndef ORLOP_CONTAINER_MOUNTS_H
 #define ORLOP_CONTAINER_MOUNTS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/err.h"

@@ -110,7 +110,7 @@ static int overlay_options(const struct overlay *o, struct buf *b, struct err *e
 /* The working directory belongs to the whole process unless a thread has its own: a pool thread
  * gets one for good, which nobody else notices. */
 static int own_cwd(struct err *err) {
-    static _Thread_local bool own;
+    static thread_local bool own;
     if (!own && unshare(CLONE_FS) < 0)
         return err_set(err, -errno, "cannot unshare the working directory");
     own = true;

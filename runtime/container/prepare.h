@@ -4,7 +4,6 @@
 #ifndef ORLOP_CONTAINER_PREPARE_H
 #define ORLOP_CONTAINER_PREPARE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

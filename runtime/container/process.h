@@ -5,7 +5,6 @@
 #define ORLOP_CONTAINER_PROCESS_H
 
 #include <limits.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -48,7 +48,7 @@ const struct child_phase resume__phases[] = {
 };
 /* clang-format on */
 
-_Noreturn static void exec_criu_helper(const struct child *c, int answer) {
+[[noreturn]] static void exec_criu_helper(const struct child *c, int answer) {
     static char verb[] = "resume";
     const Orlop__SandboxMemory *m = c->spec->memory;
     char *argv[] = {m->helper, verb, m->criu, NULL}, *env[] = {m->path, NULL};

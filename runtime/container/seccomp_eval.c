@@ -3,7 +3,6 @@
 
 #include <linux/filter.h>
 #include <linux/seccomp.h>
-#include <stdbool.h>
 #include <string.h>
 
 static bool compare(const struct sock_filter *f, uint32_t a) {

@@ -110,8 +110,8 @@ static pid_t clone_child(struct child *c, struct clone_args *args) {
 }
 
 /* The one who goes there. It shares our descriptors, so that the child's pidfd is ours. */
-_Noreturn static void leave_child(struct child *c, struct clone_args *args, const int *pidfd,
-                                  int answer) {
+[[noreturn]] static void leave_child(struct child *c, struct clone_args *args, const int *pidfd,
+                                     int answer) {
     args->flags |= CLONE_PARENT;
     args->exit_signal = 0; /* with CLONE_PARENT it is ours: SIGCHLD */
     pid_t pid = sys_clone3(args, sizeof *args);
@@ -147,7 +147,7 @@ static pid_t clone_within(struct child *c, struct clone_args *args, int *ret_pid
     return r;
 }
 
-_Noreturn static void leave_bare_child(struct child *c, struct clone_args *args, int answer) {
+[[noreturn]] static void leave_bare_child(struct child *c, struct clone_args *args, int answer) {
     const int also[] = {c->clone_cgroup, answer};
     args->flags = (args->flags | CLONE_PARENT) & ~(uint64_t) CLONE_PIDFD;
     args->exit_signal = 0;

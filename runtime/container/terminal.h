@@ -3,7 +3,6 @@
 #ifndef ORLOP_CONTAINER_TERMINAL_H
 #define ORLOP_CONTAINER_TERMINAL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/err.h"

@@ -62,7 +62,7 @@ int run_begin(struct run *r, const char *criu, const char *verb, struct err *err
     return make_work_dir(err);
 }
 
-_Noreturn static void exec_criu(char **argv, int log, bool mortal) {
+[[noreturn]] static void exec_criu(char **argv, int log, bool mortal) {
     static char path[] = "PATH=" CRIU_WORK_DIR "/bin";
     int null = open("/dev/null", O_RDONLY | O_CLOEXEC);
     if ((!mortal || prctl(PR_SET_PDEATHSIG, SIGKILL) == 0) && dup2(null, 0) == 0 &&

@@ -3,7 +3,6 @@
 #ifndef ORLOP_FETCH_ADDRESS_H
 #define ORLOP_FETCH_ADDRESS_H
 
-#include <stdbool.h>
 #include <sys/socket.h>
 
 /* Tests whether the address HOST is in NETWORK, which may have host bits. -1: NETWORK is invalid. */

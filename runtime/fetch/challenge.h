@@ -4,8 +4,6 @@
 #ifndef ORLOP_FETCH_CHALLENGE_H
 #define ORLOP_FETCH_CHALLENGE_H
 
-#include <stdbool.h>
-
 struct fetch_challenge {
     bool bearer, basic;
     char realm[1024], service[256]; /* for Bearer; "" if missing or too long */

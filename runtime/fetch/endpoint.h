@@ -6,7 +6,6 @@
 #ifndef ORLOP_FETCH_ENDPOINT_H
 #define ORLOP_FETCH_ENDPOINT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/socket.h>
 

@@ -8,7 +8,6 @@
 #ifndef ORLOP_FETCH_HTTP_H
 #define ORLOP_FETCH_HTTP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -4,7 +4,6 @@
 #define ORLOP_FETCH_ID_TOKEN_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/err.h"

@@ -229,7 +229,7 @@ static int set_up_and_start_lego(const struct acme_order *order, const struct st
     return r < 0 ? err_set(err, r, "cannot start lego") : r;
 }
 
-_Noreturn static void run_dns_challenge_solver(const struct acme_order *order, int client) {
+[[noreturn]] static void run_dns_challenge_solver(const struct acme_order *order, int client) {
     char token[ACME_TOKEN_MAX] = "", error[ACME_REFUSAL_MAX] = "";
     struct lego_endpoint endpoint = {.host = order->host, .token = token, .validated = client};
     struct strv credentials = {0};

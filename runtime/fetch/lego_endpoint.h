@@ -6,8 +6,6 @@
 #ifndef ORLOP_RUNTIME_FETCH_LEGO_ENDPOINT_H
 #define ORLOP_RUNTIME_FETCH_LEGO_ENDPOINT_H
 
-#include <stdbool.h>
-
 #include "proto/base/err.h"
 
 #define LEGO_ENDPOINT_PEM "endpoint.pem" /* its certificate, in the working directory */

@@ -5,8 +5,6 @@
 #ifndef ORLOP_FETCH_PROXY_H
 #define ORLOP_FETCH_PROXY_H
 
-#include <stdbool.h>
-
 /* LIST is separated by commas or spaces, and may be NULL. An IPv6 HOST is in brackets. */
 bool fetch_no_proxy_matches(const char *list, const char *host, const char *port);
 

@@ -3,7 +3,6 @@
 #ifndef ORLOP_FETCH_RETRY_H
 #define ORLOP_FETCH_RETRY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct fetch_retry {

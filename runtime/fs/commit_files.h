@@ -5,7 +5,6 @@
 #ifndef ORLOP_RUNTIME_FS_COMMIT_FILES_H
 #define ORLOP_RUNTIME_FS_COMMIT_FILES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

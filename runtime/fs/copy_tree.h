@@ -3,8 +3,6 @@
 #ifndef ORLOP_RUNTIME_FS_COPY_TREE_H
 #define ORLOP_RUNTIME_FS_COPY_TREE_H
 
-#include <stdbool.h>
-
 #include "proto/base/err.h"
 
 /* Copies the directory PATH below ROOT into the empty directory TO: files, directories, symlinks and FIFOs, with

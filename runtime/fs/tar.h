@@ -4,7 +4,6 @@
 #ifndef ORLOP_RUNTIME_FS_TAR_H
 #define ORLOP_RUNTIME_FS_TAR_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/buf.h"

@@ -5,7 +5,6 @@
 #ifndef ORLOP_RUNTIME_FS_TREE_H
 #define ORLOP_RUNTIME_FS_TREE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -33,7 +33,8 @@ static int run_copy(const Orlop__KeeperCopy *c) {
 }
 
 /* The child keeps only its stdio and the root descriptor, so that it holds no other pipe open. */
-_Noreturn static void run_child(const Orlop__KeeperCopy *c, int root, const int stdio[static 3]) {
+[[noreturn]] static void run_child(const Orlop__KeeperCopy *c, int root,
+                                   const int stdio[static 3]) {
     bool ready = true;
     for (int i = 0; i < ROOT; i++) ready = ready && dup2(stdio[i], i) == i;
     ready = ready && dup2(root, ROOT) == ROOT && sys_close_range(ROOT + 1, ~0U, 0) == 0;

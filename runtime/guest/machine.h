@@ -6,7 +6,6 @@
 #define ORLOP_GUEST_MACHINE_H
 
 #include <net/if.h>
-#include <stdbool.h>
 
 #include "proto/base/err.h"
 
@@ -31,6 +30,6 @@ must_use int machine_find_network_device(unsigned index, char ret[static IF_NAME
 
 /* Waits for the host to read the pending output on PORT and stop the VM. */
 void machine_wait_for_host_hangup(int port);
-_Noreturn void machine_off(void);
+[[noreturn]] void machine_off(void);
 
 #endif

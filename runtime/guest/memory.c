@@ -12,7 +12,7 @@
 /* PSI trigger: all tasks were stalled on memory for 5 of 10 seconds. */
 static const char trigger[] = "full 5000000 10000000";
 
-_Noreturn static void kill_on_pressure(int pressure) {
+[[noreturn]] static void kill_on_pressure(int pressure) {
     (void) !fd_write_file(AT_FDCWD, "/proc/self/oom_score_adj", "-1000"); /* protect this watcher */
     for (;;) {
         struct pollfd p = {.fd = pressure, .events = POLLPRI};

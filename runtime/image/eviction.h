@@ -3,7 +3,6 @@
 #ifndef ORLOP_RUNTIME_IMAGE_EVICTION_H
 #define ORLOP_RUNTIME_IMAGE_EVICTION_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -6,7 +6,6 @@
 #ifndef ORLOP_IMAGE_FETCH_PROTOCOL_H
 #define ORLOP_IMAGE_FETCH_PROTOCOL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

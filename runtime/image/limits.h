@@ -4,7 +4,6 @@
 #ifndef ORLOP_IMAGE_LIMITS_H
 #define ORLOP_IMAGE_LIMITS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/err.h"

@@ -4,7 +4,6 @@
 #ifndef ORLOP_IMAGE_MANIFEST_H
 #define ORLOP_IMAGE_MANIFEST_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -4,7 +4,6 @@
 #ifndef ORLOP_IMAGE_STAGE_H
 #define ORLOP_IMAGE_STAGE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "proto/base/err.h"

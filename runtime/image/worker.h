@@ -10,8 +10,6 @@
 #ifndef ORLOP_IMAGE_WORKER_H
 #define ORLOP_IMAGE_WORKER_H
 
-#include <stdbool.h>
-
 #include "proto/base/err.h"
 #include "proto/platform/helper.h"
 

@@ -7,8 +7,6 @@
 #ifndef ORLOP_KEEPER_ANCHOR_H
 #define ORLOP_KEEPER_ANCHOR_H
 
-#include <stdbool.h>
-
 #include "proto/base/err.h"
 
 struct anchor_config {

@@ -3,7 +3,6 @@
 #ifndef ORLOP_KEEPER_ANCHOR_INT_H
 #define ORLOP_KEEPER_ANCHOR_INT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -28,7 +28,7 @@ enum {
     NAMES_LEFT_S = 30 /* who asks waits no longer in vain, and others may have the ports */
 };
 
-_Static_assert((int) FDSTORE_NAME_MAX >= (int) FIFO_NAME_MAX, "a FIFO's name fits a record");
+static_assert((int) FDSTORE_NAME_MAX >= (int) FIFO_NAME_MAX, "a FIFO's name fits a record");
 
 /* From now on either may die alone. */
 static void synced(struct keeper *k) {
@@ -214,7 +214,7 @@ static void on_child(struct loop_source *s, uint32_t events) {
     loop_remove(&k->loop, s);
 }
 
-_Noreturn static void exec_anchor(char **argv) {
+[[noreturn]] static void exec_anchor(char **argv) {
     sigset_t none;
     sigemptyset(&none);
     (void) sigprocmask(SIG_SETMASK, &none, NULL);

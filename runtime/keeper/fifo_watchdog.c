@@ -85,7 +85,7 @@ static void unblock_until_section_ends(uint64_t section) {
     }
 }
 
-_Noreturn static void *watchdog_thread(void *unused) {
+[[noreturn]] static void *watchdog_thread(void *unused) {
     (void) unused;
     for (uint64_t section = 0;;) {
         section = wait_for_section_after(section);

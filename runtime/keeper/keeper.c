@@ -18,7 +18,7 @@
 #include "proto/base/log.h"
 
 /* The one of this process; large, so not on the stack. No child needs a page of it. */
-static _Alignas(4096) struct keeper the_keeper;
+static alignas(4096) struct keeper the_keeper;
 
 /* SIGTERM ends a keeper that has nothing to keep, and no other: sandboxes outlive us all. */
 static void on_signal(struct loop_source *s, uint32_t events) {

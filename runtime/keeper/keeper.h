@@ -7,7 +7,6 @@
 #ifndef ORLOP_KEEPER_KEEPER_H
 #define ORLOP_KEEPER_KEEPER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

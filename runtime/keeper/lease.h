@@ -7,7 +7,6 @@
 #define ORLOP_KEEPER_LEASE_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/clock.h"

@@ -35,7 +35,7 @@ struct lease_watchdog {
 
 /* ---- the watchdog process ---- */
 
-_Noreturn static void run_namespace_init(int fuse) {
+[[noreturn]] static void run_namespace_init(int fuse) {
     char byte = 0;
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 || write(fuse, &byte, 1) != 1) _exit(1);
     while (read(fuse, &byte, 1) == 1) /* a byte asks init to exit if the namespace is empty */
@@ -69,7 +69,7 @@ static pid_t clone_namespace_init(int pair[2]) {
     run_namespace_init(pair[1]);
 }
 
-_Noreturn static void run_watchdog(const struct lease *l, uint32_t extra_ms, int keeper) {
+[[noreturn]] static void run_watchdog(const struct lease *l, uint32_t extra_ms, int keeper) {
     struct sigevent kill_us = {.sigev_notify = SIGEV_SIGNAL, .sigev_signo = SIGKILL};
     int timer, pair[2];
     char byte = 0;

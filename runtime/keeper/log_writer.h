@@ -5,7 +5,6 @@
 #ifndef ORLOP_RUNTIME_KEEPER_LOG_WRITER_H
 #define ORLOP_RUNTIME_KEEPER_LOG_WRITER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "logfile.h"

@@ -9,7 +9,6 @@
 #ifndef ORLOP_KEEPER_LOGFILE_H
 #define ORLOP_KEEPER_LOGFILE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/err.h"

@@ -3,7 +3,6 @@
 #ifndef ORLOP_KEEPER_LOGFILE_PATTERN_H
 #define ORLOP_KEEPER_LOGFILE_PATTERN_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum { LOG_PATTERN_MAX = 256 };

@@ -4,7 +4,6 @@
 #ifndef ORLOP_KEEPER_OUTQ_H
 #define ORLOP_KEEPER_OUTQ_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "proto/base/err.h"

@@ -4,7 +4,6 @@
 #define ORLOP_KEEPER_PROXY_INT_H
 
 #include <netinet/in.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "keeper.pb-c.h"

@@ -4,7 +4,6 @@
 #ifndef ORLOP_KEEPER_REAP_H
 #define ORLOP_KEEPER_REAP_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 #include <sys/wait.h>
 

@@ -140,7 +140,7 @@ typedef int (*visit_cb)(void *ctx, const void *record);
 /* Every record-sized piece of FD from OFFSET on, good or not. Returns the offset behind the last.
  */
 static int64_t visit(int fd, size_t size, uint64_t offset, visit_cb each, void *ctx) {
-    _Alignas(16) char batch[READ_BATCH * RECORD_SIZE_MAX];
+    alignas(16) char batch[READ_BATCH * RECORD_SIZE_MAX];
     for (;;) {
         ssize_t n = pread(fd, batch, READ_BATCH * size, (off_t) offset);
         if (n < 0 && errno == EINTR) continue;

@@ -10,7 +10,6 @@
 #ifndef ORLOP_KEEPER_RECORDS_H
 #define ORLOP_KEEPER_RECORDS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -99,7 +98,7 @@ struct record_unstarted {
     uint32_t attempt;
     uint32_t reserved[9];
 };
-_Static_assert(sizeof(struct record_unstarted) == 128, "divides a page");
+static_assert(sizeof(struct record_unstarted) == 128, "divides a page");
 
 /* "<digits>.<digits>.<digits>": a task id as text, safe as a file name. */
 bool record_task_ok(const char *task);

@@ -99,7 +99,7 @@ static int count_or_discard_unread_input(bool discard) {
     return n;
 }
 
-_Noreturn static void discard_input_and_exit(int signal) {
+[[noreturn]] static void discard_input_and_exit(int signal) {
     (void) signal;
     (void) count_or_discard_unread_input(true);
     _exit(0);
@@ -168,7 +168,7 @@ static void handle_terminal_signal(int signals, const struct relay_half *input) 
     copy_window_size(input);
 }
 
-_Noreturn static void run_relay(struct relay r, int gate, int over, bool sibling) {
+[[noreturn]] static void run_relay(struct relay r, int gate, int over, bool sibling) {
     static char bytes[LANES][LANE_BYTES]; /* only the relay process uses these pages */
     struct relay_half lanes[LANES];
     (void) prctl(PR_SET_NAME, "orlop-relay");

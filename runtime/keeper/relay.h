@@ -9,7 +9,6 @@
 #define ORLOP_KEEPER_RELAY_H
 
 #include <signal.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -94,7 +94,7 @@ static void trim_logs(struct anchor *a) {
     }
 }
 
-_Noreturn static void exec_role(const struct role *r, int log) {
+[[noreturn]] static void exec_role(const struct role *r, int log) {
     sigset_t none;
     sigemptyset(&none);
     (void) sigprocmask(SIG_SETMASK, &none, NULL);

@@ -4,7 +4,6 @@
 #ifndef ORLOP_RUNTIME_LINUX_BUILD_CACHE_H
 #define ORLOP_RUNTIME_LINUX_BUILD_CACHE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/paths.h"

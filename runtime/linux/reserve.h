@@ -6,8 +6,6 @@
 #ifndef ORLOP_RUNTIME_LINUX_RESERVE_H
 #define ORLOP_RUNTIME_LINUX_RESERVE_H
 
-#include <stdbool.h>
-
 #include "proto/base/paths.h"
 
 enum reserve_use {

@@ -20,7 +20,7 @@ struct header {
 };
 static const uint32_t magic = MAGIC;
 static const char zeros[HEADER_BYTES]; /* always behind the last record */
-_Static_assert(sizeof(struct header) == HEADER_BYTES, "header is written as it is in memory");
+static_assert(sizeof(struct header) == HEADER_BYTES, "header is written as it is in memory");
 
 static uint32_t crc_add(uint32_t crc, const void *data, size_t len) {
     /* CRC-32C (Castagnoli), four bits at a time. */

@@ -7,7 +7,6 @@
 #ifndef ORLOP_RUNTIME_LINUX_STORELOG_H
 #define ORLOP_RUNTIME_LINUX_STORELOG_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

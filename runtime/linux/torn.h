@@ -4,7 +4,6 @@
 #ifndef ORLOP_RUNTIME_LINUX_TORN_H
 #define ORLOP_RUNTIME_LINUX_TORN_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <string.h>
 

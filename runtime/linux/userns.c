@@ -6,7 +6,6 @@
 #include <linux/mount.h>
 #include <linux/nsfs.h>
 #include <linux/securebits.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <sys/fsuid.h>
 #include <sys/ioctl.h>

@@ -6,8 +6,6 @@
 #ifndef ORLOP_MOUNT_MOUNT_H
 #define ORLOP_MOUNT_MOUNT_H
 
-#include <stdbool.h>
-
 #include "proto/base/err.h"
 
 enum { MOUNT_WORD_MAX = 4096 };

@@ -99,7 +99,7 @@ int attach_batch_run(struct attach_batch *b, int netlink, struct err *err) {
         return err_set(err, -errno, "cannot send to rtnetlink");
     struct nlmsgerr failed = {.error = 0};
     for (uint32_t acks = 0; acks < b->seq;) {
-        _Alignas(struct nlmsghdr) char buf[4096];
+        alignas(struct nlmsghdr) char buf[4096];
         ssize_t n = recv(netlink, buf, sizeof buf, 0);
         if (n < 0 && errno == EINTR) continue;
         if (n <= 0) return err_set(err, n < 0 ? -errno : -EIO, "cannot receive from rtnetlink");

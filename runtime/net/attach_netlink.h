@@ -5,7 +5,6 @@
 #define ORLOP_NET_ATTACH_NETLINK_H
 
 #include <linux/rtnetlink.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -19,7 +18,7 @@ struct attach_batch {
     uint32_t seq; /* of the last request: 1, 2, ... */
     bool too_long;
     const char *what[ATTACH_REQUESTS_MAX + 1]; /* by seq: for the error's message */
-    _Alignas(struct nlmsghdr) char data[ATTACH_BATCH_MAX];
+    alignas(struct nlmsghdr) char data[ATTACH_BATCH_MAX];
 };
 
 void attach_batch_init(struct attach_batch *b);

@@ -189,7 +189,7 @@ static void put_copy(struct nlmsghdr *h, const struct nlattr *a) {
 }
 
 static int delete_entry(struct conntrack *c, const struct conntrack_entry *e) {
-    _Alignas(struct nlmsghdr) char buf[1024];
+    alignas(struct nlmsghdr) char buf[1024];
     if (!e->has_id || mnl_attr_get_payload_len(e->original) > 512) return 0;
     struct nlmsghdr *request = begin(buf, IPCTNL_MSG_CT_DELETE, e->source6.v6 ? AF_INET6 : AF_INET);
     put_copy(request, e->original);
@@ -290,7 +290,7 @@ static bool any_dual_stack(const struct conntrack *c, const struct net_connectio
 }
 
 int conntrack_scan(struct conntrack *c, struct net_connections *v, size_t n, struct err *err) {
-    _Alignas(struct nlmsghdr) char buf[512];
+    alignas(struct nlmsghdr) char buf[512];
     if (n == 0) return 0;
     struct look l = {.c = c, .v = v, .n = n};
     for (size_t i = 0; i < n; i++) v[i].open = 0;
@@ -309,7 +309,7 @@ int conntrack_scan(struct conntrack *c, struct net_connections *v, size_t n, str
 /* Before Linux 6.12 the tuple is taken for that of one entry, and refused as incomplete. Without a tuple
  * a kernel that knows no filters would flush everything. */
 static int flush(struct conntrack *c, uint32_t address, bool asked, uint8_t protocol) {
-    _Alignas(struct nlmsghdr) char buf[512];
+    alignas(struct nlmsghdr) char buf[512];
     return netlink_talk(&c->change,
                         begin_filtered(buf, IPCTNL_MSG_CT_DELETE, address, asked, protocol));
 }
@@ -356,7 +356,7 @@ static int forget_if_wrong(const struct nlmsghdr *h, void *arg) {
 
 int conntrack_forget(struct conntrack *c, conntrack_wrong_cb wrong, const void *arg,
                      struct err *err) {
-    _Alignas(struct nlmsghdr) char buf[512];
+    alignas(struct nlmsghdr) char buf[512];
     struct search s = {.c = c, .wrong = wrong, .arg = arg};
     int r = netlink_dump(&c->dump, begin_dump_all(buf, c), forget_if_wrong, &s);
     if (r == -E2BIG) r = 0;

@@ -74,7 +74,7 @@ static int take_list(struct devices *d, uint16_t type, size_t extra, netlink_eac
                      size_t *n, struct snapshot *s) {
     int r = -EINTR;
     for (int i = 0; r == -EINTR && i < SNAPSHOT_TRIES; i++) {
-        _Alignas(struct nlmsghdr) char buf[256];
+        alignas(struct nlmsghdr) char buf[256];
         unsigned char *family; /* the first member of every one of these headers */
         struct nlmsghdr *h = netlink_begin(buf, type, 0, extra, &family);
         if (type != RTM_GETLINK) *family = AF_INET;
@@ -112,7 +112,7 @@ static void note(struct buf *log, const char *what, const char *name) {
 /* --- requests --- */
 
 static int link_create(struct devices *d, const char *name, uint32_t group) {
-    _Alignas(struct nlmsghdr) char buf[512];
+    alignas(struct nlmsghdr) char buf[512];
     struct ifinfomsg *ifi;
     struct nlmsghdr *h =
         netlink_begin(buf, RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL, sizeof *ifi, &ifi);
@@ -126,7 +126,7 @@ static int link_create(struct devices *d, const char *name, uint32_t group) {
 }
 
 static int link_set(struct devices *d, uint32_t index, uint32_t group) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct ifinfomsg *ifi;
     struct nlmsghdr *h = netlink_begin(buf, RTM_NEWLINK, 0, sizeof *ifi, &ifi);
     ifi->ifi_index = (int) index;
@@ -137,7 +137,7 @@ static int link_set(struct devices *d, uint32_t index, uint32_t group) {
 
 /* All links of a group at once: one by one each waits for RCU, 20 to 30 ms. */
 static int group_delete(struct devices *d, uint32_t group) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct ifinfomsg *ifi;
     struct nlmsghdr *h = netlink_begin(buf, RTM_DELLINK, 0, sizeof *ifi, &ifi);
     mnl_attr_put_u32(h, IFLA_GROUP, group);
@@ -145,7 +145,7 @@ static int group_delete(struct devices *d, uint32_t group) {
 }
 
 static int address_change(struct devices *d, bool add, uint32_t index, uint32_t address) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct ifaddrmsg *ifa;
     struct nlmsghdr *h = netlink_begin(buf, add ? RTM_NEWADDR : RTM_DELADDR,
                                        add ? NLM_F_CREATE | NLM_F_REPLACE : 0, sizeof *ifa, &ifa);

@@ -96,7 +96,7 @@ static int on_link(const struct nlmsghdr *h, void *arg) {
 }
 
 static int list_links(struct netlink *rt, struct links *ret) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct ifinfomsg *ifi;
     return netlink_dump(rt, netlink_begin(buf, RTM_GETLINK, 0, sizeof *ifi, &ifi), on_link, ret);
 }

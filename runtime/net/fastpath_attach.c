@@ -61,7 +61,7 @@ static struct nlmsghdr *begin_tc_request(void *buf, uint16_t type, uint16_t flag
 }
 
 static int add_clsact(struct netlink *rt, uint32_t link) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct tcmsg *t;
     struct nlmsghdr *h = begin_tc_request(buf, RTM_NEWQDISC, NLM_F_CREATE | NLM_F_EXCL, link, &t);
     t->tcm_parent = TC_H_CLSACT;
@@ -73,7 +73,7 @@ static int add_clsact(struct netlink *rt, uint32_t link) {
 
 static int set_tc_filter_at_priority(struct netlink *rt, uint32_t link, int program,
                                      uint32_t priority, uint16_t protocol) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct tcmsg *t;
     struct nlmsghdr *h = begin_tc_request(buf, RTM_NEWTFILTER, NLM_F_CREATE, link, &t);
     t->tcm_parent = INGRESS;
@@ -122,7 +122,7 @@ static int on_filter(const struct nlmsghdr *h, void *arg) {
 }
 
 static uint32_t find_tc_filter_program_id(struct netlink *rt, uint32_t link) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct tcmsg *t;
     uint32_t id = 0;
     struct nlmsghdr *h = begin_tc_request(buf, RTM_GETTFILTER, 0, link, &t);

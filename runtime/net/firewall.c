@@ -23,7 +23,7 @@ static const struct {
     [FRAMES] = {"orlop:frames", "udp dport 7671-7672", "-p udp --dport 7671:7672"},
 };
 
-_Static_assert(DEFAULT_OVERLAY_PORT == 7671 && DEFAULT_WIREGUARD_PORT == 7672, "as the texts");
+static_assert(DEFAULT_OVERLAY_PORT == 7671 && DEFAULT_WIREGUARD_PORT == 7672, "as the texts");
 
 /* DNS is the only host service that tasks may reach regardless of the host's firewall. */
 static const struct {

@@ -116,7 +116,7 @@ static int on_rule(const struct nlmsghdr *h, void *arg) {
 }
 
 static int list_chains(struct netlink *n, struct firewall *f) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct nfgenmsg *g;
     f->n = 0;
     f->n_open = 0;
@@ -128,7 +128,7 @@ static int list_chains(struct netlink *n, struct firewall *f) {
 /* Dumps the rules of chain C, or of its whole table if ALL. */
 static int dump_rules(struct netlink *n, const struct firewall_chain *c, bool all,
                       netlink_each_cb each, void *arg) {
-    _Alignas(struct nlmsghdr) char buf[512];
+    alignas(struct nlmsghdr) char buf[512];
     struct nfgenmsg *g;
     struct nlmsghdr *h =
         netlink_begin(buf, NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_GETRULE, 0, sizeof *g, &g);
@@ -161,7 +161,7 @@ static int on_set_elements(const struct nlmsghdr *h, void *arg) {
 
 static int list_ports_of_set(struct netlink *n, struct firewall *f, const struct firewall_chain *c,
                              const char *name) {
-    _Alignas(struct nlmsghdr) char buf[512];
+    alignas(struct nlmsghdr) char buf[512];
     struct nfgenmsg *g;
     struct nlmsghdr *h =
         netlink_begin(buf, NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_GETSETELEM, 0, sizeof *g, &g);

@@ -4,7 +4,6 @@
 #define ORLOP_RUNTIME_NET_IFNAME_H
 
 #include <net/if.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 void ifname_of_gateway(uint32_t network, char ret[static IF_NAMESIZE]);

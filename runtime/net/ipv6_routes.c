@@ -43,7 +43,7 @@ static void put_next_hop(struct nlmsghdr *h, uint16_t type, uint32_t number) {
 
 int ipv6_change_next_hop_neighbour(struct netlink *rt, bool add, uint32_t link, uint32_t number,
                                    const uint8_t mac[static 6]) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct ndmsg *nd;
     struct nlmsghdr *h = netlink_begin(buf, add ? RTM_NEWNEIGH : RTM_DELNEIGH,
                                        add ? NLM_F_CREATE | NLM_F_REPLACE : 0, sizeof *nd, &nd);
@@ -55,7 +55,7 @@ int ipv6_change_next_hop_neighbour(struct netlink *rt, bool add, uint32_t link, 
 }
 
 int ipv6_add_address(struct netlink *rt, uint32_t link, const struct cidr *address) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct ifaddrmsg *ifa;
     struct nlmsghdr *h =
         netlink_begin(buf, RTM_NEWADDR, NLM_F_CREATE | NLM_F_EXCL, sizeof *ifa, &ifa);
@@ -66,7 +66,7 @@ int ipv6_add_address(struct netlink *rt, uint32_t link, const struct cidr *addre
 }
 
 static int change_route(struct netlink *rt, bool add, const struct route *r) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct rtmsg *m;
     struct nlmsghdr *h = netlink_begin(buf, add ? RTM_NEWROUTE : RTM_DELROUTE,
                                        add ? NLM_F_CREATE | NLM_F_EXCL : 0, sizeof *m, &m);

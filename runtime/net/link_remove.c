@@ -14,7 +14,7 @@
 enum { POLL_INTERVAL_MS = 1 };
 
 int link_delete(struct netlink *rt, uint32_t index) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct ifinfomsg *ifi;
     struct nlmsghdr *h = netlink_begin(buf, RTM_DELLINK, 0, sizeof *ifi, &ifi);
     ifi->ifi_index = (int) index;

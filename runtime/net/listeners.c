@@ -46,7 +46,7 @@ static int on_socket(const struct nlmsghdr *h, void *arg) {
 }
 
 static int dump_listening_sockets(struct netlink *n, uint8_t family, struct walk *w) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct inet_diag_req_v2 *want;
     struct nlmsghdr *request = netlink_begin(buf, SOCK_DIAG_BY_FAMILY, 0, sizeof *want, &want);
     want->sdiag_family = family;

@@ -6,7 +6,6 @@
 #ifndef ORLOP_NET_H
 #define ORLOP_NET_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "agent.pb-c.h"

@@ -41,7 +41,7 @@ static int parse_counters(const struct nlmsghdr *h, void *arg) {
 }
 
 int net_link_read_counters(const char *name, struct net_link_counters *ret) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct netlink rt = {0};
     struct ifinfomsg *ifi;
     struct nlmsghdr *h = netlink_begin(buf, RTM_GETLINK, 0, sizeof *ifi, &ifi);

@@ -102,7 +102,7 @@ int netlink_dump(struct netlink *n, struct nlmsghdr *request, netlink_each_cb ea
 }
 
 int netlink_get(struct netlink *n, struct nlmsghdr *request, netlink_each_cb each, void *arg) {
-    _Alignas(struct nlmsghdr) char buf[8192];
+    alignas(struct nlmsghdr) char buf[8192];
     struct answer a = {.each = each, .arg = arg};
     int r = send_request(n, request);
     if (r < 0) return r;
@@ -266,7 +266,7 @@ int netlink_list_family(struct netlink *n, uint8_t af, uint16_t type, size_t siz
     enum { TRIES = 8 };
     int r = -EINTR;
     for (int i = 0; r == -EINTR && i < TRIES; i++) {
-        _Alignas(struct nlmsghdr) char buf[256];
+        alignas(struct nlmsghdr) char buf[256];
         unsigned char *family; /* the first member of every rtnetlink header */
         struct nlmsghdr *h = netlink_begin(buf, type, 0, size, &family);
         *family = af;
@@ -276,7 +276,7 @@ int netlink_list_family(struct netlink *n, uint8_t af, uint16_t type, size_t siz
 }
 
 int netlink_add_address(struct netlink *n, uint32_t index, uint32_t address) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct ifaddrmsg *ifa;
     struct nlmsghdr *h =
         netlink_begin(buf, RTM_NEWADDR, NLM_F_CREATE | NLM_F_EXCL, sizeof *ifa, &ifa);

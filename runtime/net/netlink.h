@@ -6,7 +6,6 @@
 
 #include <libmnl/libmnl.h>
 #include <net/if.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/err.h"

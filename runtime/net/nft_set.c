@@ -55,7 +55,7 @@ static int read_message(const struct nlmsghdr *h, void *arg) {
 }
 
 int nft_set_list(struct netlink *socket, const char *set, nft_element_cb each, void *arg) {
-    _Alignas(struct nlmsghdr) char buf[2 * NFT_NAME_MAXLEN];
+    alignas(struct nlmsghdr) char buf[2 * NFT_NAME_MAXLEN];
     struct nfgenmsg *g;
     struct nlmsghdr *h =
         netlink_begin(buf, NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_GETSETELEM, 0, sizeof *g, &g);

@@ -41,7 +41,7 @@ static void put_vxlan(struct nlmsghdr *h, const struct net_own *own) {
 }
 
 int overlay__create_vxlan_device(struct netlink *rt, const struct net_own *own, uint32_t mtu) {
-    _Alignas(struct nlmsghdr) char buf[512];
+    alignas(struct nlmsghdr) char buf[512];
     struct ifinfomsg *ifi;
     uint8_t mac[6];
     struct nlmsghdr *h =
@@ -58,7 +58,7 @@ int overlay__create_vxlan_device(struct netlink *rt, const struct net_own *own, 
 }
 
 static int set_link_up(struct netlink *rt, uint32_t link, uint32_t group, uint32_t mtu) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct ifinfomsg *ifi;
     struct nlmsghdr *h = netlink_begin(buf, RTM_NEWLINK, 0, sizeof *ifi, &ifi);
     ifi->ifi_index = (int) link;
@@ -142,7 +142,7 @@ static int on_device(const struct nlmsghdr *h, void *arg) {
 }
 
 int overlay__query_device(struct netlink *rt, struct overlay__device *ret) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct ifinfomsg *ifi;
     struct nlmsghdr *h = netlink_begin(buf, RTM_GETLINK, 0, sizeof *ifi, &ifi);
     *ret = (struct overlay__device){0};
@@ -155,7 +155,7 @@ int overlay__query_device(struct netlink *rt, struct overlay__device *ret) {
 
 static int neighbour(struct netlink *rt, bool add, uint8_t family, uint32_t link, uint32_t through,
                      const struct net__peer *p) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct ndmsg *nd;
     uint8_t mac[6];
     struct nlmsghdr *h = netlink_begin(buf, add ? RTM_NEWNEIGH : RTM_DELNEIGH,
@@ -190,7 +190,7 @@ int overlay__change_arp_entry(struct netlink *rt, bool add, uint32_t link,
 
 int overlay__route(struct netlink *rt, bool add, uint32_t link, uint32_t source,
                    const struct overlay__route *r) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct rtmsg *m;
     struct nlmsghdr *h = netlink_begin(buf, add ? RTM_NEWROUTE : RTM_DELROUTE,
                                        add ? NLM_F_CREATE | NLM_F_EXCL : 0, sizeof *m, &m);
@@ -243,7 +243,7 @@ int overlay__parse_route(const struct nlmsghdr *h, struct overlay__route *ret) {
 enum { IPV6_RULE_OFFSET = 5 };
 
 int overlay__rule(struct netlink *rt, bool add, const struct overlay__rule *r) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct fib_rule_hdr *f;
     struct nlmsghdr *h = netlink_begin(buf, add ? RTM_NEWRULE : RTM_DELRULE,
                                        add ? NLM_F_CREATE | NLM_F_EXCL : 0, sizeof *f, &f);

@@ -4,7 +4,6 @@
 #ifndef ORLOP_NET_PROBE_SOCKET_H
 #define ORLOP_NET_PROBE_SOCKET_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "probe_frame.h"

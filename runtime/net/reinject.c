@@ -44,7 +44,7 @@ static void put_addr_gen_mode_none(struct nlmsghdr *h) {
 }
 
 static int create_veth_pair(struct netlink *rt, bool *ret_new) {
-    _Alignas(struct nlmsghdr) char buf[1024];
+    alignas(struct nlmsghdr) char buf[1024];
     struct ifinfomsg *ifi;
     struct nlmsghdr *h =
         netlink_begin(buf, RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL, sizeof *ifi, &ifi);
@@ -68,7 +68,7 @@ static int create_veth_pair(struct netlink *rt, bool *ret_new) {
 }
 
 static int bring_up(struct netlink *rt, const char *name) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct ifinfomsg *ifi;
     struct nlmsghdr *h = netlink_begin(buf, RTM_NEWLINK, 0, sizeof *ifi, &ifi);
     ifi->ifi_index = (int) ifname_index(name);
@@ -77,7 +77,7 @@ static int bring_up(struct netlink *rt, const char *name) {
 }
 
 static int disable_ipv6_link_local(struct netlink *rt, const char *name) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct ifinfomsg *ifi;
     struct nlmsghdr *h = netlink_begin(buf, RTM_SETLINK, 0, sizeof *ifi, &ifi);
     ifi->ifi_index = (int) ifname_index(name);
@@ -93,7 +93,7 @@ static int add_address(struct netlink *rt, bool *ret_new) {
 }
 
 static int add_neighbour(struct netlink *rt, bool *ret_new) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct ndmsg *nd;
     struct nlmsghdr *h =
         netlink_begin(buf, RTM_NEWNEIGH, NLM_F_CREATE | NLM_F_EXCL, sizeof *nd, &nd);
@@ -107,7 +107,7 @@ static int add_neighbour(struct netlink *rt, bool *ret_new) {
 
 /* Uses a gateway, or the kernel would resolve the packet's own destination on the link. */
 static int add_route(struct netlink *rt, bool *ret_new) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct rtmsg *m;
     struct nlmsghdr *h = netlink_begin(buf, RTM_NEWROUTE, NLM_F_CREATE | NLM_F_EXCL, sizeof *m, &m);
     m->rtm_family = AF_INET;

@@ -59,9 +59,9 @@ static void format_vip_pool(const struct net_config *cfg, char ret[static SUBNET
 #define PORT "7671"
 #define OWN_PORTS "7671-7672"
 #define BLOCK_MASK "${255.255.255.240|ffff:ffff:ffff:ffff:ffff:ffff:ffff:fff0}"
-_Static_assert(NET__GROUP_OVERLAY == 0x4f52ffff && NET__GROUP_SEALED == 0x4f52fffe, "as the texts");
-_Static_assert(NET__GROUP_BASE == 0x4f520000 && NET__BLOCK == 28, "as the texts");
-_Static_assert(DEFAULT_OVERLAY_PORT == 7671 && DEFAULT_WIREGUARD_PORT == 7672, "as the texts");
+static_assert(NET__GROUP_OVERLAY == 0x4f52ffff && NET__GROUP_SEALED == 0x4f52fffe, "as the texts");
+static_assert(NET__GROUP_BASE == 0x4f520000 && NET__BLOCK == 28, "as the texts");
+static_assert(DEFAULT_OVERLAY_PORT == 7671 && DEFAULT_WIREGUARD_PORT == 7672, "as the texts");
 
 /* `ip daddr 127.0.0.0/8` and `169.254.0.0/16` as raw matches, for chains that IPv6 cannot reach.
  * They avoid the family check that nft adds to each rule. */

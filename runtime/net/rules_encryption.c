@@ -24,7 +24,7 @@ static bool any_encrypted(const struct net__state *s) {
 /* The rules drop: VXLAN outside WireGuard; packets for remote containers outside VXLAN; and responses that must return
  * through the node where their connection entered. */
 static void add_no_cleartext_chain(struct buf *out, const char *table, bool dual_stack) {
-    _Static_assert(NET__BLOCK == 28, "the mask below");
+    static_assert(NET__BLOCK == 28, "the mask below");
     buf_printf(
         out,
         "table inet %s {%s\n"

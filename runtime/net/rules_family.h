@@ -8,8 +8,6 @@
 #ifndef ORLOP_RUNTIME_NET_RULES_FAMILY_H
 #define ORLOP_RUNTIME_NET_RULES_FAMILY_H
 
-#include <stdbool.h>
-
 #include "proto/base/buf.h"
 
 /* Expands the lines of OUT from offset START. A failure is recorded in OUT. */

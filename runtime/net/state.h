@@ -7,7 +7,6 @@
 #define ORLOP_NET_STATE_H
 
 #include <net/if.h>
-#include <stdbool.h>
 #include <string.h>
 
 #include "net.h"

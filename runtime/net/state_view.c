@@ -45,7 +45,7 @@ const char *net__refusal_text(enum net__refusal why) {
     }
     return NULL;
 }
-_Static_assert(NET__NETWORKS_MAX == 4096, "as the text");
+static_assert(NET__NETWORKS_MAX == 4096, "as the text");
 
 static enum net__refusal validate_network(const struct net_config *cfg,
                                           const Orlop__ViewNetwork *v) {

@@ -143,7 +143,7 @@ static int read_generation(const struct nlmsghdr *h, void *arg) {
 
 /* Messages were lost. If the generation has moved by just our own commits, nothing of value was. */
 static void lost(struct watch *w, struct watch_events *ev) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct nfgenmsg *g;
     uint32_t now = 0;
     struct nlmsghdr *h =
@@ -357,7 +357,7 @@ static void drain_rt(struct watch *w, char *buf, struct watch_events *ev) {
 }
 
 void watch_drain(struct watch *w, struct watch_events *ret) {
-    static _Alignas(struct nlmsghdr) char buf[READ_BYTES]; /* [loop] only */
+    static alignas(struct nlmsghdr) char buf[READ_BYTES]; /* [loop] only */
     drain_nft(w, buf, ret);
     drain_rt(w, buf, ret);
 }

@@ -21,7 +21,7 @@
 #include "proto/base/mem.h"
 #include "proto/model/defaults.h"
 
-_Static_assert(NET_KEY_BYTES == WG_KEY_LEN, "the kernel's keys");
+static_assert(NET_KEY_BYTES == WG_KEY_LEN, "the kernel's keys");
 enum {
     STRAYS_MAX = 64,
     KEEPALIVE_S = 20, /* many routers forget an idle UDP flow after 30 s */
@@ -50,7 +50,7 @@ static int on_family(const struct nlmsghdr *h, void *arg) {
 
 /* This request also loads the kernel module. */
 static int resolve_genl_family(struct wireguard *w) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct nlmsghdr *h = genl_begin(buf, GENL_ID_CTRL, CTRL_CMD_GETFAMILY);
     mnl_attr_put_strz(h, CTRL_ATTR_FAMILY_NAME, WG_GENL_NAME);
     int r = netlink_get(&w->genl, h, on_family, &w->family);
@@ -92,7 +92,7 @@ static int make_key(const char *path) {
 /* --- the device --- */
 
 static int make_device(struct netlink *rt) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct ifinfomsg *ifi;
     struct nlmsghdr *h =
         netlink_begin(buf, RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL, sizeof *ifi, &ifi);
@@ -106,7 +106,7 @@ static int make_device(struct netlink *rt) {
 }
 
 static int set_key(struct wireguard *w) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     uint8_t key[NET_KEY_BYTES];
     int r = read_key(w->path, key);
     if (r < 0) return r;
@@ -165,7 +165,7 @@ static int on_device(const struct nlmsghdr *h, void *arg) {
 }
 
 static int query_device(struct wireguard *w, struct device_query *l) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct nlmsghdr *h = genl_begin(buf, w->family, WG_CMD_GET_DEVICE);
     mnl_attr_put_strz(h, WGDEVICE_A_IFNAME, WIREGUARD_DEVICE);
     l->public_key = w->public_key;
@@ -209,7 +209,7 @@ static void put_allowed_ips(struct nlmsghdr *h, const struct host_ip *ip) {
 /* Removes the peer if P is NULL. */
 static int change_peer(struct wireguard *w, const void *key, const struct net__peer *p,
                        enum endpoint which) {
-    _Alignas(struct nlmsghdr) char buf[512];
+    alignas(struct nlmsghdr) char buf[512];
     struct nlmsghdr *h = genl_begin(buf, w->family, WG_CMD_SET_DEVICE);
     mnl_attr_put_strz(h, WGDEVICE_A_IFNAME, WIREGUARD_DEVICE);
     struct nlattr *peers = mnl_attr_nest_start(h, WGDEVICE_A_PEERS);
@@ -283,7 +283,7 @@ static struct nlmsghdr *build_ipv6_rule(void *buf, uint16_t type, uint16_t flags
 }
 
 static int add_ipv6_route(struct netlink *rt) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct rtmsg *m;
     struct nlmsghdr *h = netlink_begin(buf, RTM_NEWROUTE, NLM_F_CREATE | NLM_F_EXCL, sizeof *m, &m);
     m->rtm_family = AF_INET6;
@@ -298,7 +298,7 @@ static int add_ipv6_route(struct netlink *rt) {
 }
 
 int wireguard_remove(struct netlink *rt) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     uint32_t link = ifname_index(WIREGUARD_DEVICE);
     if (!link) return 0;
     (void) !netlink_talk(rt, build_ipv6_rule(buf, RTM_DELRULE, 0)); /* the rule may not exist */

@@ -79,7 +79,7 @@ static void *serve_connection(void *arg) {
     return NULL;
 }
 
-_Noreturn static void serve(int listener) {
+[[noreturn]] static void serve(int listener) {
     json_object_seed(0); /* not thread-safe */
     ensure(spawn_thread(metrics_sample_forever, NULL) == 0);
     for (;;) {

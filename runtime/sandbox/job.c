@@ -150,7 +150,7 @@ static void wait_for_news(struct job *j, size_t known) {
 }
 
 int job_respond_with_status(struct job *j, struct request *q) {
-    _Static_assert(SANDBOX_JOB_RESPONSE_MAX <= (int) REQUEST_BUFFER_BYTES, "the copy must fit");
+    static_assert(SANDBOX_JOB_RESPONSE_MAX <= (int) REQUEST_BUFFER_BYTES, "the copy must fit");
     uint64_t start = 0;
     if (str_to_u64(request_query(q, "start"), SIZE_MAX, &start) < 0) return -EINVAL;
 

@@ -131,7 +131,7 @@ static int handle_event(struct watcher *w, const struct inotify_event *e, json_t
 }
 
 static int read_events(struct watcher *w, json_t *events, struct err *err) {
-    _Alignas(struct inotify_event) char data[4096];
+    alignas(struct inotify_event) char data[4096];
     ssize_t len;
     for (int i = 0; i < READS_MAX && (len = read(w->fd, data, sizeof data)) > 0; i++)
         for (size_t at = 0; at < (size_t) len;) {

@@ -5,8 +5,6 @@
 #ifndef ORLOP_RUNTIME_SNAPSHOT_REFLINK_H
 #define ORLOP_RUNTIME_SNAPSHOT_REFLINK_H
 
-#include <stdbool.h>
-
 #include "proto/base/buf.h"
 
 /* State of one copy. Initialize to {0}. */

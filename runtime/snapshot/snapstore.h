@@ -8,7 +8,6 @@
 #define ORLOP_RUNTIME_SNAPSHOT_SNAPSTORE_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>

@@ -4,8 +4,6 @@
 #ifndef ORLOP_VM_BOOT_H
 #define ORLOP_VM_BOOT_H
 
-#include <stdbool.h>
-
 #include "proto/base/err.h"
 
 struct vm_boot {

@@ -87,7 +87,7 @@ static int pass_descriptors(const struct pairs *p, const Orlop__VmOrder *o, cons
 
 /* --- disks --- */
 
-_Noreturn static void run_nbd_server(int socket, int file, uint64_t size) {
+[[noreturn]] static void run_nbd_server(int socket, int file, uint64_t size) {
     bool ready = dup2(socket, 0) == 0 && dup2(file, 1) == 1 && sys_close_range(2, ~0U, 0) == 0 &&
                  vm_sandbox_enter(&(struct vm_sandbox_options){.file_bytes = size}, NULL) == 0;
     _exit(ready && nbd_serve(0, 1, size) == 0 ? 0 : VM_EXIT_FAILED);
@@ -128,9 +128,9 @@ static int prepare_disks(const Orlop__VmOrder *o, struct disks *d, struct launch
 
 /* --- QEMU --- */
 
-_Noreturn static void exec_qemu(const struct vmm_ops *vmm, char *const argv[],
-                                const struct pairs *p, const Orlop__VmOrder *o,
-                                const struct disks *d, int memory) {
+[[noreturn]] static void exec_qemu(const struct vmm_ops *vmm, char *const argv[],
+                                   const struct pairs *p, const Orlop__VmOrder *o,
+                                   const struct disks *d, int memory) {
     struct err err = {0};
     const struct vm_sandbox_options sandbox = {.writable = !o->emulated || memory >= 0,
                                                .taps_in_use = suspend_is_resuming(o),

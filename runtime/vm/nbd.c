@@ -28,7 +28,7 @@ static int handshake(int socket, uint64_t size) {
         uint16_t flags;
         char reserved[124];
     } export = {htobe64(size), htobe16(HAS_FLAGS | SEND_FLUSH | SEND_TRIM | SEND_WRITE_ZEROES), ""};
-    _Static_assert(sizeof greeting + sizeof export == NBD_GREETING_BYTES, "wire format");
+    static_assert(sizeof greeting + sizeof export == NBD_GREETING_BYTES, "wire format");
     char hello[sizeof NBD_CLIENT_HELLO - 1];
     int r = transmit(socket, greeting, sizeof greeting);
     if (r == 0) r = receive(socket, hello, sizeof hello);

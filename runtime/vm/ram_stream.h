@@ -4,7 +4,6 @@
 #ifndef ORLOP_RUNTIME_VM_RAM_STREAM_H
 #define ORLOP_RUNTIME_VM_RAM_STREAM_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -5,7 +5,6 @@
 #ifndef ORLOP_VM_RELAY_H
 #define ORLOP_VM_RELAY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/buf.h"

@@ -6,7 +6,6 @@
 #define ORLOP_RUNTIME_VM_SANDBOX_H
 
 #include <linux/filter.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

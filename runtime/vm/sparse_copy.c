@@ -2,7 +2,6 @@
 #include "sparse_copy.h"
 
 #include <errno.h>
-#include <stdbool.h>
 #include <string.h>
 #include <unistd.h>
 

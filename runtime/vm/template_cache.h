@@ -5,7 +5,6 @@
 #define ORLOP_RUNTIME_VM_TEMPLATE_CACHE_H
 
 #include <fcntl.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/err.h"

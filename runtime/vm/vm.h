@@ -7,7 +7,6 @@
 #ifndef ORLOP_VM_VM_H
 #define ORLOP_VM_VM_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/err.h"

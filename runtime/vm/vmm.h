@@ -3,8 +3,6 @@
 #ifndef ORLOP_VM_VMM_H
 #define ORLOP_VM_VMM_H
 
-#include <stdbool.h>
-
 #include "guest.pb-c.h"
 #include "proto/base/buf.h"
 #include "proto/base/err.h"

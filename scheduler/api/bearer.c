@@ -9,8 +9,7 @@
 #include "scheduler/cluster/cluster.h"
 #include "write.h"
 
-_Static_assert((int) TOKEN_HASH_LEN == (int) CERT_KEY_LEN,
-               "a peer has its token's hash as its key");
+static_assert((int) TOKEN_HASH_LEN == (int) CERT_KEY_LEN, "a peer has its token's hash as its key");
 
 /* Returns NULL if no valid token has SECRET. */
 static const Orlop__StoredToken *find_token_by_secret(struct sched *s, ProtobufCBinaryData secret,

@@ -4,7 +4,6 @@
 #ifndef ORLOP_SCHEDULER_CLUSTER_WORKER_STUB_H
 #define ORLOP_SCHEDULER_CLUSTER_WORKER_STUB_H
 
-#include <stdbool.h>
 #include <uv.h>
 
 #include "proto/base/paths.h"

@@ -4,7 +4,6 @@
 #ifndef ORLOP_SCHEDULER_CORE_GROUP_H
 #define ORLOP_SCHEDULER_CORE_GROUP_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 #include "proto/base/paths.h"

@@ -11,7 +11,7 @@
 #include "proto/identity/seal.h"
 #include "urgency.h"
 
-_Noreturn void sched_die(const char *why) {
+[[noreturn]] void sched_die(const char *why) {
     log_error("scheduler.die", "why=\"%s\"", why);
     exit(1);
 }

@@ -146,7 +146,7 @@ void sched_add_waiter(struct sched *s, struct sched_waiter *w);
 void sched_drop_waiter(struct sched_waiter *w);
 
 /* Exits because the in-memory state no longer matches the log. The next start replays it. */
-_Noreturn void sched_die(const char *why);
+[[noreturn]] void sched_die(const char *why);
 
 /* For loop.c. */
 struct app_work {

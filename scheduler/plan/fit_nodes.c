@@ -16,7 +16,7 @@ enum {
     MARKED_MANY = 8, /* if over 1/8 of the rows are marked, rebuild whole trees */
 };
 
-_Static_assert(2 * STATE_NODES_MAX < UINT16_MAX, "rows, leaves and numbers have 16 bits");
+static_assert(2 * STATE_NODES_MAX < UINT16_MAX, "rows, leaves and numbers have 16 bits");
 
 /* --- trees ----------------------------------------------------------------------------------- */
 

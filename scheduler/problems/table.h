@@ -6,8 +6,6 @@
 #ifndef ORLOP_SCHEDULER_PROBLEMS_TABLE_H
 #define ORLOP_SCHEDULER_PROBLEMS_TABLE_H
 
-#include <stdbool.h>
-
 #include "problems.pb-c.h"
 #include "proto/base/map.h"
 

@@ -5,7 +5,6 @@
 #ifndef ORLOP_SCHEDULER_RAFT_CONFIRM_H
 #define ORLOP_SCHEDULER_RAFT_CONFIRM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -4,7 +4,6 @@
 #ifndef ORLOP_SCHEDULER_DATADIR_H
 #define ORLOP_SCHEDULER_DATADIR_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/err.h"

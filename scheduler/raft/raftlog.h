@@ -7,8 +7,6 @@
 #ifndef ORLOP_SCHEDULER_RAFT_RAFTLOG_H
 #define ORLOP_SCHEDULER_RAFT_RAFTLOG_H
 
-#include <stdbool.h>
-
 #include "libraft.h"
 #include "proto/base/buf.h"
 #include "proto/base/err.h"

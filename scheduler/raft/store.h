@@ -7,7 +7,6 @@
 #ifndef ORLOP_SCHEDULER_STORE_H
 #define ORLOP_SCHEDULER_STORE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <uv.h>

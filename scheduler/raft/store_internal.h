@@ -103,7 +103,7 @@ struct store {
 };
 
 /* store.c */
-_Noreturn void store__fail(const char *why); /* exits after a failed write */
+[[noreturn]] void store__fail(const char *why); /* exits after a failed write */
 
 /* store_files.c */
 must_use int store__open_files(struct store *s, const char *dir, bool fresh, struct err *err);

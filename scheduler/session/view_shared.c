@@ -12,7 +12,7 @@
 #include "serving.h"
 
 enum { BYTES_MAX = 64 << 20, LOG_SLACK_BYTES = 256, ENDPOINT_BYTES = 20, PLACE_BITS = 27 };
-_Static_assert(BYTES_MAX < 1 << PLACE_BITS, "a position holds a log number and a byte offset");
+static_assert(BYTES_MAX < 1 << PLACE_BITS, "a position holds a log number and a byte offset");
 
 /* --- endpoints ------------------------------------------------------------------------------- */
 

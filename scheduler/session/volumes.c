@@ -10,8 +10,8 @@
 #include "scheduler/state/data/locality.h"
 
 enum { VOLUMES_BUDGET_BYTES = 32 << 20 };
-_Static_assert((int) STATE_HOMES_MAX <= (int) APPLY_ENTRIES_MAX,
-               "all lost volumes fit into one proposal");
+static_assert((int) STATE_HOMES_MAX <= (int) APPLY_ENTRIES_MAX,
+              "all lost volumes fit into one proposal");
 
 static void on_found_volumes_applied(void *ctx, int status, uint64_t idx) {
     struct session *s = ctx;

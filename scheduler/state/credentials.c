@@ -29,7 +29,7 @@ static uint64_t logins_for_image(Orlop__RegistryLogin *const *v, size_t n, const
     return bits;
 }
 
-_Static_assert(CHECK_LOGINS_MAX <= 64, "a bit for each");
+static_assert(CHECK_LOGINS_MAX <= 64, "a bit for each");
 
 uint64_t credentials_needed_mask(Orlop__RegistryLogin *const *v, size_t n,
                                  const Orlop__Service *s) {

@@ -5,8 +5,6 @@
 #ifndef ORLOP_SCHEDULER_STATE_CREDENTIALS_H
 #define ORLOP_SCHEDULER_STATE_CREDENTIALS_H
 
-#include <stdbool.h>
-
 #include "manifest.pb-c.h"
 #include "proto/base/err.h"
 #include "proto/codec/arena.h"

@@ -6,7 +6,6 @@
 #ifndef ORLOP_SCHEDULER_STATE_DERIVED_H
 #define ORLOP_SCHEDULER_STATE_DERIVED_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/err.h"

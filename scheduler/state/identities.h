@@ -7,8 +7,6 @@
 #ifndef ORLOP_SCHEDULER_STATE_IDENTITIES_H
 #define ORLOP_SCHEDULER_STATE_IDENTITIES_H
 
-#include <stdbool.h>
-
 #include "proto/base/map.h"
 #include "proto/codec/arena.h"
 #include "proto/identity/cert.h"

@@ -16,7 +16,7 @@ enum {
      * Report. */
     TASK_LEAST_BYTES = 5 << 10,
 };
-_Static_assert(RULE_SPEC_BYTES / TASK_LEAST_BYTES < CHECK_REPORT_TASKS_MAX, "a Report takes them");
+static_assert(RULE_SPEC_BYTES / TASK_LEAST_BYTES < CHECK_REPORT_TASKS_MAX, "a Report takes them");
 
 struct told {
     uint64_t view, tasks;

@@ -11,7 +11,7 @@ struct row {
     struct arena arena;
     struct row_usage usage;
 };
-_Static_assert(sizeof(struct row) % _Alignof(uint64_t) == 0, "the message must be aligned");
+static_assert(sizeof(struct row) % alignof(uint64_t) == 0, "the message must be aligned");
 
 static struct row *header_of(void *m) {
     return (struct row *) m - 1;

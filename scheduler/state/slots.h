@@ -3,13 +3,12 @@
 #ifndef ORLOP_SCHEDULER_STATE_SLOTS_H
 #define ORLOP_SCHEDULER_STATE_SLOTS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/model/limits.h"
 
 enum { SLOTS_MAX = 15000 }; /* a global service has one slot per node */
-_Static_assert(SLOTS_MAX >= (int) LIMIT_REPLICAS, "each replica has a slot");
+static_assert(SLOTS_MAX >= (int) LIMIT_REPLICAS, "each replica has a slot");
 
 struct slots {
     uint8_t bits[SLOTS_MAX / 8 + 1];

@@ -6,7 +6,6 @@
 #ifndef ORLOP_SCHEDULER_STATE_STATE_H
 #define ORLOP_SCHEDULER_STATE_STATE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 

@@ -5,7 +5,6 @@
 #ifndef ORLOP_SCHEDULER_STATE_TASK_H
 #define ORLOP_SCHEDULER_STATE_TASK_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "agent.pb-c.h"

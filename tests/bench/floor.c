@@ -12,7 +12,6 @@
 #include <poll.h>
 #include <sched.h>
 #include <signal.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -40,7 +39,7 @@ long floor__check(long r, const char *what, const char *file, int line) {
 }
 
 enum { CONTROLLERS_MAX = 16, DIR_MAX = 256 };
-_Static_assert(CONTROLLERS_MAX == COUNT(((struct floor_box *) NULL)->tasks), "room for all");
+static_assert(CONTROLLERS_MAX == COUNT(((struct floor_box *) NULL)->tasks), "room for all");
 
 static const char *lower, *state, *cgroup;
 static struct sock_fprog program;
@@ -197,7 +196,7 @@ static void confine(void) {
     CK(prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0));
 }
 
-_Noreturn static void child(const struct floor_box *b, char *const argv[], int out) {
+[[noreturn]] static void child(const struct floor_box *b, char *const argv[], int out) {
     int root = b->root;
     CK(prctl(PR_SET_DUMPABLE, 0, 0, 0, 0));
     umask(0);

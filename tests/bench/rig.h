@@ -4,7 +4,6 @@
 #ifndef ORLOP_BENCH_RIG_H
 #define ORLOP_BENCH_RIG_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

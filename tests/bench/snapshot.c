@@ -30,7 +30,7 @@ static void must(int r) {
 }
 
 /* Pages anywhere, left to the kernel; and the log, synced at each tick. */
-static _Noreturn void write_as_database(int folder, uint32_t pages_a_second) {
+[[noreturn]] static void write_as_database(int folder, uint32_t pages_a_second) {
     static uint64_t page[PAGE / 8];
     struct stat st;
     int table = openat(folder, "0", O_WRONLY),

@@ -14,11 +14,11 @@
 #include "runtime/fetch/lego.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-__typeof__(curl_easy_setopt) __wrap_curl_easy_setopt;
-__typeof__(curl_easy_perform) __wrap_curl_easy_perform;
-__typeof__(curl_easy_getinfo) __wrap_curl_easy_getinfo;
-__typeof__(curl_easy_header) __wrap_curl_easy_header;
-__typeof__(poll) __wrap_poll;
+typeof(curl_easy_setopt) __wrap_curl_easy_setopt;
+typeof(curl_easy_perform) __wrap_curl_easy_perform;
+typeof(curl_easy_getinfo) __wrap_curl_easy_getinfo;
+typeof(curl_easy_header) __wrap_curl_easy_header;
+typeof(poll) __wrap_poll;
 
 static struct {
     char *rest, *status, *retry_after, *location;

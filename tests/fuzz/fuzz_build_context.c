@@ -9,7 +9,7 @@
 #include "scratch.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-__typeof__(symlink) __real_symlink, __wrap_symlink;
+typeof(symlink) __real_symlink, __wrap_symlink;
 
 static const char *link_target;
 

@@ -67,7 +67,7 @@ static uint64_t hash_frames(const uint8_t *data, size_t size, size_t piece) {
     const Orlop__BuildNode node = ORLOP__BUILD_NODE__INIT;
     struct build_channel channel;
     uint64_t hash = 0;
-    builder = (__typeof__(builder)){.rest = data, .left = size, .piece = piece};
+    builder = (typeof(builder)){.rest = data, .left = size, .piece = piece};
     build_channel_open(&channel, NULL, &node);
     SCOPED_ARENA(a, 16 << 20);
     for (const Orlop__BuildFrame *f; (f = build_channel_receive(&channel, &a));) {

@@ -10,7 +10,7 @@
 #include "runtime/vm/nbd.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-__typeof__(fd_write_all) __real_fd_write_all, __wrap_fd_write_all;
+typeof(fd_write_all) __real_fd_write_all, __wrap_fd_write_all;
 
 enum { DISK_BYTES = 130 << 10 }; /* more than the server's buffer */
 

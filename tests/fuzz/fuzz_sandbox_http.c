@@ -80,7 +80,7 @@ static void check_head(const struct http1_head *h) {
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
-    static __typeof__(decode_body) *const decoders[] = {decode_body, decode_parts, follow_frames};
+    static typeof(decode_body) *const decoders[] = {decode_body, decode_parts, follow_frames};
     struct http1_head h;
     auto_free char *text = mem_alloc(size + 1);
     memcpy(text, data, size);

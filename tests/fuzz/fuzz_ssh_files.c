@@ -10,8 +10,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 enum { TEXT_MAX = 16 << 20 };
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
-    static __typeof__(ssh_files_read_private_key) *const readers[] = {ssh_files_read_private_key,
-                                                                      ssh_files_read_known_hosts};
+    static typeof(ssh_files_read_private_key) *const readers[] = {ssh_files_read_private_key,
+                                                                  ssh_files_read_known_hosts};
     auto_free char *text = mem_zalloc(size + 1);
     memcpy(text, data, size);
     for (size_t i = 0; i < array_len(readers); i++) {

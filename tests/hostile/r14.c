@@ -77,7 +77,7 @@ static void test_pid_of_another_is_not_entered(void **state) {
 /* --- a storm of short lives in a group that is killed, beside a storm of others --- */
 
 /* Fork and end, for ever: the pids of this group are free again at once. */
-_Noreturn static void fork_about(void) {
+[[noreturn]] static void fork_about(void) {
     for (;;) {
         pid_t pid = fork();
         if (pid == 0) _exit(0);
@@ -165,7 +165,7 @@ static bool own_pid_max(void) {
 }
 
 /* Pid 1 of the small namespace. */
-_Noreturn static void small_world(const struct cgroup_id *id) {
+[[noreturn]] static void small_world(const struct cgroup_id *id) {
     int until[2], status;
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0) _exit(9);
     if (unshare(CLONE_NEWNS) < 0 || sys_mount("proc", "/proc", "proc", 0, NULL) < 0) _exit(5);

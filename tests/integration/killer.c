@@ -14,7 +14,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -46,7 +45,7 @@ static struct killer {
     pid_t started;
 } k;
 
-_Noreturn static void die(const char *what) {
+[[noreturn]] static void die(const char *what) {
     printf("killer: %s\n", what);
     exit(1);
 }

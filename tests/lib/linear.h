@@ -9,7 +9,6 @@
 #ifndef ORLOP_TESTS_LINEAR_H
 #define ORLOP_TESTS_LINEAR_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -4,7 +4,6 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -129,7 +128,7 @@ static struct content content_of(ino_t ino) {
     return old; /* nobody can write there any more */
 }
 
-static _Noreturn void cut(void) {
+[[noreturn]] static void cut(void) {
     static struct content left[FILES];
     if (only_kill) _exit(POWER_CUT);
     apply_changes(n_changes ? below((unsigned) n_changes + 1) : 0);

@@ -6,7 +6,6 @@
 #ifndef ORLOP_TESTS_CONTAINER_RIG_H
 #define ORLOP_TESTS_CONTAINER_RIG_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "runtime/container/container.h"

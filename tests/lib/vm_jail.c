@@ -189,7 +189,7 @@ static void enter_root(void) {
     must(sys_umount2(".", MNT_DETACH), "leave the host's root");
 }
 
-static _Noreturn void become(int out) {
+[[noreturn]] static void become(int out) {
     char own[] = VM_PROGRAM, *argv[] = {own, NULL}, *env[] = {NULL};
     if (out != 1)
         must(dup2(vm.input ? vm.input : open("/dev/null", O_RDONLY | O_CLOEXEC), 0), "stdin");

@@ -20,7 +20,7 @@
 #include "proto/guest/session.h"
 #include "proto/platform/sys.h"
 
-static _Noreturn void off(const char *why) {
+[[noreturn]] static void off(const char *why) {
     puts(why);
     fflush(stdout);
     reboot(RB_POWER_OFF);
@@ -77,7 +77,7 @@ static size_t shout_at(const char *path) { /* how many bytes there were */
     return n;
 }
 
-static _Noreturn void shout_at_devices(void) {
+[[noreturn]] static void shout_at_devices(void) {
     static const char devices[] = "/sys/bus/pci/devices";
     struct dirent **all;
     size_t bytes = 0;

@@ -176,7 +176,7 @@ void sim_agent_stop(bool halt) {
 
 /* The agent acknowledges a view only once HAProxy has it. Unlike a failing write, that does not delay its next Report. */
 /* NOLINTBEGIN(bugprone-reserved-identifier) */
-__typeof__(asession_applied) __wrap_asession_applied, __real_asession_applied;
+typeof(asession_applied) __wrap_asession_applied, __real_asession_applied;
 void __wrap_asession_applied(struct asession *s, uint64_t idx) {
     if (sim.stuck_on_disk || sim.now_us >= sim.stuck_until_us[sim.machine])
         __real_asession_applied(s, idx);

@@ -4,7 +4,6 @@
 #ifndef ORLOP_TESTS_SIM_CHAOS_H
 #define ORLOP_TESTS_SIM_CHAOS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 void chaos_run(uint64_t seed, unsigned steps);

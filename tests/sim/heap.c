@@ -2,6 +2,7 @@
 /* proto/base/mem.h for processes that may be killed: each block is in the list of who asked for
  * it, and goes with it. */
 #include <stdarg.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,7 +11,7 @@
 #include "sim.h"
 
 struct block {
-    _Alignas(16) struct list link;
+    alignas(16) struct list link;
     size_t bytes;
     bool used;
 };
@@ -81,12 +82,12 @@ void *mem_zalloc(size_t n) {
 
 void *mem_array(size_t n, size_t size) {
     size_t bytes;
-    return __builtin_mul_overflow(n, size, &bytes) ? NULL : mem_zalloc(bytes);
+    return ckd_mul(&bytes, n, size) ? NULL : mem_zalloc(bytes);
 }
 
 void *mem_resize(void *p, size_t n, size_t size) {
     size_t bytes;
-    if (__builtin_mul_overflow(n, size, &bytes)) return NULL;
+    if (ckd_mul(&bytes, n, size)) return NULL;
     void *moved = mem_alloc(bytes);
     if (!p) return moved;
     size_t had = ((struct block *) p - 1)->bytes;

@@ -67,9 +67,9 @@ void check_release(const struct change *c) {
 /* --- replaced by the linker ------------------------------------------------------------------ */
 
 /* NOLINTBEGIN(bugprone-reserved-identifier) */
-__typeof__(sched_propose_one) __real_sched_propose_one, __wrap_sched_propose_one;
-__typeof__(compat_upgrade) __real_compat_upgrade, __wrap_compat_upgrade;
-__typeof__(plan_state_version) __real_plan_state_version, __wrap_plan_state_version;
+typeof(sched_propose_one) __real_sched_propose_one, __wrap_sched_propose_one;
+typeof(compat_upgrade) __real_compat_upgrade, __wrap_compat_upgrade;
+typeof(plan_state_version) __real_plan_state_version, __wrap_plan_state_version;
 
 /* No simulated node has a proxy, so the leader would promote at once. This makes a stage last until the faults end. */
 int __wrap_sched_propose_one(struct sched *s, Orlop__Entry__WhatCase what, void *body,

@@ -11,7 +11,6 @@
 #ifndef ORLOP_TESTS_SIM_H
 #define ORLOP_TESTS_SIM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <uv.h>
@@ -89,7 +88,7 @@ void sim_heap_drop(struct sim_process *p);
 void sim_say(const char *fmt, ...) printf_like(1, 2);
 void sim_trace(const char *fmt, ...) printf_like(1, 2);
 /* A check did not hold: prints NAME ("I1 ..."), seed, and ends the process with 1. */
-_Noreturn void sim_violated(const char *name, const char *fmt, ...) printf_like(2, 3);
+[[noreturn]] void sim_violated(const char *name, const char *fmt, ...) printf_like(2, 3);
 
 /* disk.c, raft.c */
 void sim_raft_reset(void);

@@ -243,7 +243,7 @@ bool sim_standby_request(struct bus_stream *s, uint32_t method, const uint8_t *b
 
 /* A tree's ID is its content, so every node has it. */
 /* NOLINTBEGIN(bugprone-reserved-identifier) */
-__typeof__(tree_transfer_begin) __wrap_tree_transfer_begin;
+typeof(tree_transfer_begin) __wrap_tree_transfer_begin;
 int __wrap_tree_transfer_begin(struct sched *s, const struct tree_transfer_request *o,
                                struct tree_transfer **ret, struct err *why) {
     (void) s, (void) o, (void) ret, (void) why;

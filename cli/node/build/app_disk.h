@@ -5,7 +5,6 @@
 #ifndef ORLOP_CLI_BUILD_APP_DISK_H
 #define ORLOP_CLI_BUILD_APP_DISK_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/paths.h"

@@ -6,7 +6,6 @@
 #define ORLOP_CLI_BUILD_BASE_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "api.pb-c.h"
 #include "proto/base/err.h"

@@ -3,7 +3,6 @@
 #ifndef ORLOP_CLI_BUILD_BUILD_LIMITS_H
 #define ORLOP_CLI_BUILD_BUILD_LIMITS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/err.h"

@@ -5,7 +5,6 @@
 #ifndef ORLOP_CLI_BUILD_BUILD_SANDBOX_H
 #define ORLOP_CLI_BUILD_BUILD_SANDBOX_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

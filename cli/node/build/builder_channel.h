@@ -3,8 +3,6 @@
 #ifndef ORLOP_CLI_BUILD_BUILDER_CHANNEL_H
 #define ORLOP_CLI_BUILD_BUILDER_CHANNEL_H
 
-#include <stdbool.h>
-
 #include "build.pb-c.h"
 #include "proto/codec/arena.h"
 #include "proto/platform/helper.h"

@@ -14,7 +14,6 @@
 #define ORLOP_CLI_BUILD_DOCKERFILE_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "cli/images/files.h"

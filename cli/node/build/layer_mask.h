@@ -4,8 +4,6 @@
 #ifndef ORLOP_CLI_BUILD_LAYER_MASK_H
 #define ORLOP_CLI_BUILD_LAYER_MASK_H
 
-#include <stdbool.h>
-
 #include "proto/base/err.h"
 
 /* Appended to the path of a layer. The second is an empty file, which says that the layer hides all lower ones. */

@@ -5,7 +5,6 @@
 #ifndef ORLOP_CLI_BUILD_MOUNT_SOURCE_H
 #define ORLOP_CLI_BUILD_MOUNT_SOURCE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct mount_source {

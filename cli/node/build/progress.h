@@ -4,7 +4,6 @@
 #define ORLOP_CLI_BUILD_PROGRESS_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "proto/base/str.h"
 

@@ -5,8 +5,6 @@
 #ifndef ORLOP_CLI_BUILD_SANDBOX_ROOT_H
 #define ORLOP_CLI_BUILD_SANDBOX_ROOT_H
 
-#include <stdbool.h>
-
 #include "proto/base/buf.h"
 #include "proto/base/err.h"
 

@@ -5,7 +5,6 @@
 #define ORLOP_CLI_BUILD_STEP_SOURCE_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "proto/base/err.h"
 

@@ -4,7 +4,6 @@
 #ifndef ORLOP_CLI_BUILD_VARIABLES_H
 #define ORLOP_CLI_BUILD_VARIABLES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "proto/base/err.h"

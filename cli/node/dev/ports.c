@@ -43,7 +43,7 @@ static bool is_bound_to_any_or_loopback(const struct inet_diag_msg *m) {
 
 /* Returns 1 if more batches follow. */
 static int read_diag_batch(int diag, void (*each)(void *ctx, uint16_t port), void *ctx) {
-    _Alignas(struct nlmsghdr) char part[RESPONSE_MAX];
+    alignas(struct nlmsghdr) char part[RESPONSE_MAX];
     ssize_t n = recv(diag, part, sizeof part, 0);
     if (n < 0) return -errno;
     for (size_t at = 0; at + NLMSG_LENGTH(sizeof(int)) <= (size_t) n;) {

@@ -2,8 +2,6 @@
 /* Each side reads again only after the other has written the data. EOF is propagated; an error closes both sides. */
 #include "relay.h"
 
-#include <stdbool.h>
-
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 

@@ -3,7 +3,6 @@
 #ifndef ORLOP_CLI_NODE_DOCTOR_DOCTOR_H
 #define ORLOP_CLI_NODE_DOCTOR_DOCTOR_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/disk.h"

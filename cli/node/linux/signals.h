@@ -3,8 +3,6 @@
 #ifndef ORLOP_CLI_LINUX_SIGNALS_H
 #define ORLOP_CLI_LINUX_SIGNALS_H
 
-#include <stdbool.h>
-
 #include "cli/core/cli.h"
 
 /* Returns a signalfd for INT, TERM and HUP in *RET. Prints errors and returns an exit code. */

@@ -136,13 +136,13 @@ static int arrange_descriptors(const struct jail *j) {
     return sys_close_range(j->extra < 0 ? EXTRA_FD : EXTRA_FD + 1, ~0U, 0);
 }
 
-static _Noreturn void exit_with_error(const struct err *err) {
+[[noreturn]] static void exit_with_error(const struct err *err) {
     fprintf(stderr, "orlop: cannot set up the jail: %s\n", err->text);
     _exit(JAIL_SETUP_FAILED);
 }
 
 /* The first child only creates the PID namespace, whose first process is the second. */
-static _Noreturn void run_child(const struct jail *j, pid_t worker) {
+[[noreturn]] static void run_child(const struct jail *j, pid_t worker) {
     struct err err = {0};
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 || getppid() != worker || arrange_descriptors(j) < 0)
         _exit(JAIL_SETUP_FAILED);

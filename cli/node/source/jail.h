@@ -4,7 +4,6 @@
 #ifndef ORLOP_CLI_SOURCE_JAIL_H
 #define ORLOP_CLI_SOURCE_JAIL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -4,8 +4,6 @@
 #ifndef ORLOP_CLI_OPERATIONS_BUILD_GIT_CONTEXT_H
 #define ORLOP_CLI_OPERATIONS_BUILD_GIT_CONTEXT_H
 
-#include <stdbool.h>
-
 #include "proto/base/err.h"
 
 struct git_context {

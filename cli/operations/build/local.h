@@ -5,8 +5,6 @@
 #ifndef ORLOP_CLI_OPERATIONS_BUILD_LOCAL_H
 #define ORLOP_CLI_OPERATIONS_BUILD_LOCAL_H
 
-#include <stdbool.h>
-
 #include "cli/client/client.h"
 #include "cli/compose/compose.h"
 

@@ -4,7 +4,6 @@
 #ifndef ORLOP_CLI_OPERATIONS_CONTAINERS_TRANSFER_H
 #define ORLOP_CLI_OPERATIONS_CONTAINERS_TRANSFER_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 #include "cli/client/client.h"

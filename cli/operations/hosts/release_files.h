@@ -3,8 +3,6 @@
 #ifndef ORLOP_CLI_OPERATIONS_HOSTS_RELEASE_FILES_H
 #define ORLOP_CLI_OPERATIONS_HOSTS_RELEASE_FILES_H
 
-#include <stdbool.h>
-
 #include "cli/images/files.h"
 
 struct release_source {

@@ -4,8 +4,6 @@
 #ifndef ORLOP_CLI_OPERATIONS_WATCH_TREE_H
 #define ORLOP_CLI_OPERATIONS_WATCH_TREE_H
 
-#include <stdbool.h>
-
 #include "proto/base/map.h"
 #include "proto/base/str.h"
 

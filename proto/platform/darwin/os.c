@@ -131,7 +131,7 @@ void os_terminate_with_parent(void) {
 
 int program_self(char ret[static PROGRAM_PATH_MAX], struct err *err) {
     char path[PATH_MAX];
-    _Static_assert(PROGRAM_PATH_MAX >= PATH_MAX, "realpath's buffer");
+    static_assert(PROGRAM_PATH_MAX >= PATH_MAX, "realpath's buffer");
     if (_NSGetExecutablePath(path, &(uint32_t){sizeof path}) == 0 && realpath(path, ret)) return 0;
     return err_say(err, -ENOENT, "cannot find the path of this executable");
 }

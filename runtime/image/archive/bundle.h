@@ -5,7 +5,6 @@
 #ifndef ORLOP_IMAGE_BUNDLE_H
 #define ORLOP_IMAGE_BUNDLE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -15,7 +15,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 
-_Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "numbers are written as they are");
+static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "numbers are written as they are");
 
 enum {
     BLOCK = 4096,
@@ -39,7 +39,7 @@ struct super {
     uint32_t incompatible;
     uint8_t reserved[44];
 };
-_Static_assert(sizeof(struct super) == 128, "struct erofs_super_block");
+static_assert(sizeof(struct super) == 128, "struct erofs_super_block");
 
 struct inode {
     uint16_t format, attributes, mode, reserved;
@@ -50,7 +50,7 @@ struct inode {
     uint32_t time_ns, links;
     uint8_t reserved2[16];
 };
-_Static_assert(sizeof(struct inode) == 64, "struct erofs_inode_extended");
+static_assert(sizeof(struct inode) == 64, "struct erofs_inode_extended");
 
 struct __attribute__((packed)) name { /* struct erofs_dirent; names follow the last one */
     uint64_t inode;

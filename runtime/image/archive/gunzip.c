@@ -2,7 +2,6 @@
 #include "runtime/image/archive/gunzip.h"
 
 #include <isa-l/igzip_lib.h>
-#include <stdbool.h>
 
 #include "proto/base/mem.h"
 

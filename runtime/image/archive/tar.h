@@ -4,7 +4,6 @@
 #ifndef ORLOP_IMAGE_TAR_H
 #define ORLOP_IMAGE_TAR_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

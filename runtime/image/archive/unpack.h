@@ -10,7 +10,6 @@
 #ifndef ORLOP_IMAGE_UNPACK_H
 #define ORLOP_IMAGE_UNPACK_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <time.h>
 

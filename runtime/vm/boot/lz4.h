@@ -4,7 +4,6 @@
 #ifndef ORLOP_VM_BOOT_LZ4_H
 #define ORLOP_VM_BOOT_LZ4_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

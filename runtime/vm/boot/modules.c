@@ -2,7 +2,6 @@
 #include "modules.h"
 
 #include <errno.h>
-#include <stdbool.h>
 #include <stdio.h>
 
 #include "proto/base/mem.h"

@@ -3,7 +3,6 @@
 
 #include <archive.h>
 #include <errno.h>
-#include <stdbool.h>
 
 static ptrdiff_t read_all(struct archive *a, uint8_t *out, size_t size, struct err *err) {
     size_t used = 0;

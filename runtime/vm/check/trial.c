@@ -67,8 +67,8 @@ static int write_trial_vm_spec(const struct trial_setup *s, enum trial_kind kind
     return bytes ? fd_write_all(to, bytes, n) : -ENOMEM;
 }
 
-_Noreturn static void exec_vm(char *program, const struct trial_setup *s, int order, int report,
-                              int output) {
+[[noreturn]] static void exec_vm(char *program, const struct trial_setup *s, int order, int report,
+                                 int output) {
     const int keep[] = {s->boot.kernel,     s->boot.initrd,    s->disk,
                         s->template_memory, s->template_state, report};
     bool ok = prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && unshare(CLONE_NEWNS) == 0 &&

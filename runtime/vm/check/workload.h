@@ -3,7 +3,6 @@
 #ifndef ORLOP_VM_CHECK_WORKLOAD_H
 #define ORLOP_VM_CHECK_WORKLOAD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define WORKLOAD_NAME "check" /* in the guest's root directory */

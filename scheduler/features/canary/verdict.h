@@ -3,8 +3,6 @@
 #ifndef ORLOP_SCHEDULER_FEATURES_CANARY_VERDICT_H
 #define ORLOP_SCHEDULER_FEATURES_CANARY_VERDICT_H
 
-#include <stdbool.h>
-
 #include "traffic.pb-c.h"
 
 enum verdict { VERDICT_WAIT, VERDICT_PROMOTE, VERDICT_REVERT };

@@ -5,7 +5,6 @@
 #ifndef ORLOP_SCHEDULER_FEATURES_IMAGES_IMAGE_SOURCES_H
 #define ORLOP_SCHEDULER_FEATURES_IMAGES_IMAGE_SOURCES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/list.h"

@@ -3,8 +3,6 @@
 #ifndef ORLOP_SCHEDULER_FEATURES_IMAGES_IMAGE_VERIFY_H
 #define ORLOP_SCHEDULER_FEATURES_IMAGES_IMAGE_VERIFY_H
 
-#include <stdbool.h>
-
 #include "api.pb-c.h"
 
 /* M's manifest has M's digest, and names M's config_json as its config. */

@@ -3,8 +3,6 @@
 #ifndef ORLOP_SCHEDULER_FEATURES_SOURCES_STATUS_REQUEST_H
 #define ORLOP_SCHEDULER_FEATURES_SOURCES_STATUS_REQUEST_H
 
-#include <stdbool.h>
-
 #include "proto/ipc/webhook_protocol.h"
 #include "source.pb-c.h"
 

@@ -11,8 +11,7 @@
 #include "scheduler/features/ingress/state/ingress_config.h"
 #include "scheduler/state/apps/names.h"
 
-_Static_assert((int) SERIES_LONG_POINTS <= (int) REQUEST_STEPS,
-               "both histories use the same lists");
+static_assert((int) SERIES_LONG_POINTS <= (int) REQUEST_STEPS, "both histories use the same lists");
 
 struct route_sum {
     Orlop__RouteStats out;

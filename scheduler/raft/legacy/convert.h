@@ -7,8 +7,6 @@
 #ifndef ORLOP_SCHEDULER_RAFT_LEGACY_CONVERT_H
 #define ORLOP_SCHEDULER_RAFT_LEGACY_CONVERT_H
 
-#include <stdbool.h>
-
 #include "proto/base/err.h"
 #include "proto/base/str.h"
 

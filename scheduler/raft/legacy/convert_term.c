@@ -2,7 +2,6 @@
 #include "convert_term.h"
 
 #include <errno.h>
-#include <stdbool.h>
 #include <string.h>
 
 #include "proto/base/fd.h"

@@ -2,7 +2,6 @@
 #include "segment.h"
 
 #include <errno.h>
-#include <stdbool.h>
 #include <string.h>
 
 #include "runtime/linux/torn.h"

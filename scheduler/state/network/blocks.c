@@ -39,7 +39,7 @@ const struct block *blocks_next(const struct network *n, struct blocks_walk *w) 
     }
 }
 
-_Static_assert(STATE_NODES_MAX <= UINT16_MAX && BLOCK_SIZE == 16, "struct block");
+static_assert(STATE_NODES_MAX <= UINT16_MAX && BLOCK_SIZE == 16, "struct block");
 
 uint32_t blocks_holder(const struct network *n, uint32_t address) {
     const struct block *b = blocks_of(n, address);

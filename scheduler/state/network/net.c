@@ -489,7 +489,7 @@ void net_unreserve(struct state *s, const struct service *svc) {
     }
 }
 
-_Static_assert(LIMIT_NETWORKS <= 32, "a bit for each");
+static_assert(LIMIT_NETWORKS <= 32, "a bit for each");
 
 uint32_t net_unreserved(const struct state *s, const struct service *svc) {
     const struct spec_service *def = state_def_in(state_spec_of(svc), svc);

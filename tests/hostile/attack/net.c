@@ -6,7 +6,6 @@
 #include <netinet/if_ether.h>
 #include <netpacket/packet.h>
 #include <poll.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -40,11 +40,11 @@ static void note_snapshot(const struct raft_snapshot *s) {
     this_log->last = s->index;
 }
 
-__typeof__(raftio_load) real_load __asm__("__real_raftio_load");
-__typeof__(raftio_append) real_append __asm__("__real_raftio_append");
-__typeof__(raftio_put) real_put __asm__("__real_raftio_put");
-__typeof__(raftlog_add) real_add __asm__("__real_raftlog_add");
-__typeof__(raftlog_save_step) real_save_step __asm__("__real_raftlog_save_step");
+typeof(raftio_load) real_load __asm__("__real_raftio_load");
+typeof(raftio_append) real_append __asm__("__real_raftio_append");
+typeof(raftio_put) real_put __asm__("__real_raftio_put");
+typeof(raftlog_add) real_add __asm__("__real_raftlog_add");
+typeof(raftlog_save_step) real_save_step __asm__("__real_raftlog_save_step");
 
 WRAP(int, raftio_load, struct raftio *io, struct raft_snapshot **snapshot, raft_index *start,
      struct raft_entry **entries, size_t *n) {

@@ -39,7 +39,7 @@ extern struct member members[SIM_MACHINES];
 /* --- main.c */
 void *world_alloc(size_t n); /* zeros that outlive the processes, until the run ends */
 void world_step(void);
-_Noreturn void world_leave(void); /* the present event: its process has died */
+[[noreturn]] void world_leave(void); /* the present event: its process has died */
 void world_after(unsigned machine, enum sim_role who, int64_t us, sim_fn fn, void *arg);
 
 /* --- loop.c: libuv, the log's thread, the clock */

@@ -7,7 +7,6 @@
 #ifndef ORLOP_TESTS_AGENT_STREAMS_H
 #define ORLOP_TESTS_AGENT_STREAMS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <uv.h>
 

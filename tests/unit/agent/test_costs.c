@@ -26,7 +26,7 @@ enum { MANY = 100, EACH = 10 }; /* comparisons for each of them, at most */
 
 static struct world w;
 static struct agent agent;
-static _Thread_local size_t compared;
+static thread_local size_t compared;
 static size_t visits;
 static bool linked, cleaned; /* the one task has its link; it was told to be cleaned */
 

@@ -18,7 +18,7 @@
 #include "runtime/keeper/outq.h"
 
 /* Exits with 0 if this user, with a container's limit and without capabilities, can pass a descriptor. */
-_Noreturn static void pass_descriptor_like_a_container(void) {
+[[noreturn]] static void pass_descriptor_like_a_container(void) {
     const struct rlimit files = {DEFAULT_NOFILE_SOFT, DEFAULT_NOFILE_SOFT};
     struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
     struct __user_cap_data_struct none[_LINUX_CAPABILITY_U32S_3] = {0};

@@ -6,7 +6,6 @@
 #include <stdint.h>
 
 #include <cmocka.h>
-#include <stdbool.h>
 
 #include "agent/core/job_pool.h"
 

@@ -4,7 +4,6 @@
 #ifndef TEST_CLI_FAKE_H
 #define TEST_CLI_FAKE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -6,7 +6,6 @@
 #include <stdint.h>
 
 #include <cmocka.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 

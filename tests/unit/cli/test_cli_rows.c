@@ -176,8 +176,8 @@ static void test_names_are_sorted_by_their_numbers(void **state) {
 enum { MANY = 2 * LIMIT_LIST + 1, FEW = 20 }; /* looks at each of them, at most */
 
 static size_t looks;
-__typeof__(strcmp) __real_strcmp, __wrap_strcmp;
-__typeof__(json_array_get) __real_json_array_get, __wrap_json_array_get;
+typeof(strcmp) __real_strcmp, __wrap_strcmp;
+typeof(json_array_get) __real_json_array_get, __wrap_json_array_get;
 
 int __wrap_strcmp(const char *a, const char *b) {
     looks++;

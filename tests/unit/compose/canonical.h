@@ -9,7 +9,6 @@
 #define ORLOP_TEST_COMPOSE_CANONICAL_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 /* True: the same. Else *ret_where (free()) names the first place that differs. */
 bool canonical_equal(const json_t *expected, const json_t *actual, char **ret_where);

@@ -246,8 +246,8 @@ static void test_what_was_sent_has_its_time(void **state) {
 }
 
 static unsigned searches; /* of all mounts; each takes a minute */
-__typeof__(docker_socket_is) __real_docker_socket_is, __wrap_docker_socket_is;
-__typeof__(clock_gettime) __real_clock_gettime, __wrap_clock_gettime;
+typeof(docker_socket_is) __real_docker_socket_is, __wrap_docker_socket_is;
+typeof(clock_gettime) __real_clock_gettime, __wrap_clock_gettime;
 
 bool __wrap_docker_socket_is(const Orlop__Service *s, const Orlop__Mount *m) {
     searches++;

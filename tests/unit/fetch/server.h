@@ -7,7 +7,6 @@
 #define ORLOP_TESTS_FETCH_SERVER_H
 
 #include <pthread.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "proto/base/buf.h"

@@ -398,7 +398,7 @@ static void test_a_tenant_gets_only_shared_credentials(void **state) {
 
 static bool watching_frees, freed_credentials;
 
-__typeof__(mem_free) __real_mem_free, __wrap_mem_free;
+typeof(mem_free) __real_mem_free, __wrap_mem_free;
 void __wrap_mem_free(void *p) {
     size_t n = watching_frees && p ? malloc_usable_size(p) : 0;
     if (n && (memmem(p, n, "me:secret", 9) || memmem(p, n, "bWU6c2VjcmV0", 12)))

@@ -60,13 +60,13 @@ static struct buf write_file(const struct age_keys *w, const uint8_t *data, size
 
 static const void *unwiped_key;
 
-__typeof__(age__unwrap) __real_age__unwrap, __wrap_age__unwrap;
+typeof(age__unwrap) __real_age__unwrap, __wrap_age__unwrap;
 bool __wrap_age__unwrap(const uint8_t *key, const uint8_t *sealed, uint8_t *ret) {
     unwiped_key = ret;
     return __real_age__unwrap(key, sealed, ret);
 }
 
-__typeof__(OPENSSL_cleanse) __real_OPENSSL_cleanse, __wrap_OPENSSL_cleanse;
+typeof(OPENSSL_cleanse) __real_OPENSSL_cleanse, __wrap_OPENSSL_cleanse;
 void __wrap_OPENSSL_cleanse(void *p, size_t n) {
     if (p == unwiped_key) unwiped_key = NULL;
     __real_OPENSSL_cleanse(p, n);

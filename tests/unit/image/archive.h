@@ -4,7 +4,6 @@
 #ifndef ORLOP_TESTS_IMAGE_ARCHIVE_H
 #define ORLOP_TESTS_IMAGE_ARCHIVE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/buf.h"

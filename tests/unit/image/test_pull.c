@@ -136,7 +136,7 @@ static void test_sources_are_told_apart_by_tenant_and_registry(void **state) {
 
 static time_t skipped_s;
 
-__typeof__(clock_gettime) __real_clock_gettime, __wrap_clock_gettime;
+typeof(clock_gettime) __real_clock_gettime, __wrap_clock_gettime;
 int __wrap_clock_gettime(clockid_t id, struct timespec *ret) {
     int r = __real_clock_gettime(id, ret);
     ret->tv_sec += skipped_s;
@@ -144,7 +144,7 @@ int __wrap_clock_gettime(clockid_t id, struct timespec *ret) {
 }
 
 /* Starts nothing, so no reply ever arrives. */
-__typeof__(image__fetcher_start) __wrap_image__fetcher_start;
+typeof(image__fetcher_start) __wrap_image__fetcher_start;
 int __wrap_image__fetcher_start(const struct fetch_image *i, int manifest, struct helper *ret,
                                 struct err *err) {
     (void) i, (void) manifest, (void) ret, (void) err;

@@ -30,7 +30,7 @@ int __wrap_ioctl(int fd, unsigned long request, void *arg) {
     return r;
 }
 
-_Noreturn static void fail(int status, int error, const char *phase) {
+[[noreturn]] static void fail(int status, int error, const char *phase) {
     struct container_report rep = {.error = error};
     snprintf(rep.phase, sizeof rep.phase, "%s", phase);
     snprintf(rep.text, sizeof rep.text, "%s: %s", phase, err_text(error));
@@ -38,8 +38,8 @@ _Noreturn static void fail(int status, int error, const char *phase) {
     _exit(127);
 }
 
-_Noreturn static void child(char **argv, char **envp, const int stdio[3], int status, int go,
-                            const struct container_host *host, struct handover *handover) {
+[[noreturn]] static void child(char **argv, char **envp, const int stdio[3], int status, int go,
+                               const struct container_host *host, struct handover *handover) {
     char byte;
     if (handover && handover_leave(handover) < 0) _exit(127);
     if (go >= 0 && read(go, &byte, 1) != 1) {

@@ -21,7 +21,7 @@
 
 enum { DEADLINE_MS = 30000 };
 
-_Noreturn static void die(const char *what) {
+[[noreturn]] static void die(const char *what) {
     fprintf(stderr, "node: %s: %s\n", what, strerror(errno));
     abort();
 }

@@ -4,7 +4,6 @@
 #ifndef TESTS_KEEPER_NODE_H
 #define TESTS_KEEPER_NODE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -472,7 +472,7 @@ static void *be_traced(void *stops) {
 }
 
 /* The workload of the next test. Only its parent can reap what it leaves. */
-_Noreturn static void leave_strays(void) {
+[[noreturn]] static void leave_strays(void) {
     pthread_t ends, stops;
     if (pthread_create(&ends, NULL, be_traced, NULL) != 0 || pthread_join(ends, NULL) != 0 ||
         pthread_create(&stops, NULL, be_traced, &stopped_thread) != 0)
@@ -509,7 +509,7 @@ static void test_what_a_sandbox_leaves_to_its_parent_is_reaped_without_a_record(
 }
 
 /* Holds PID before its exit, also after SIGKILL, for as long as it lives itself. */
-_Noreturn static void hold_at_exit(pid_t pid, int cgroup, int ready) {
+[[noreturn]] static void hold_at_exit(pid_t pid, int cgroup, int ready) {
     (void) alarm(20); /* if nobody kills it */
     if (fd_write_file(cgroup, "cgroup.procs", "0") < 0 ||
         ptrace(PTRACE_SEIZE, pid, 0, PTRACE_O_TRACEEXIT) < 0 || write(ready, "", 1) != 1)

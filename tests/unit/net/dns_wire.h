@@ -7,7 +7,6 @@
 #ifndef ORLOP_TESTS_DNS_WIRE_H
 #define ORLOP_TESTS_DNS_WIRE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -45,7 +45,7 @@ static struct {
 } w;
 
 /* Of this process: the view with networks FIRST to NETWORKS - 1, and `web` in network 0. */
-_Noreturn static void run_agent(int first) {
+[[noreturn]] static void run_agent(int first) {
     static Orlop__ViewNetwork network[NETWORKS], *networks[NETWORKS];
     uv_loop_t loop;
     struct agent_dns *dns;

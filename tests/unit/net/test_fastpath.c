@@ -374,7 +374,7 @@ static void test_what_is_over_is_forgotten(void **state) {
 
 /* --- many links --- */
 
-static _Thread_local int attachments;
+static thread_local int attachments;
 
 /* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
 int __real_fastpath__attach(struct netlink *rt, uint32_t link, int program);

@@ -139,7 +139,7 @@ static int count_asked(const struct nlmsghdr *h, void *arg) {
 
 /* Neighbours in the present namespace that somebody was asked for. */
 static unsigned asked_neighbours(void) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct netlink n;
     struct ndmsg *nd;
     unsigned found = 0;

@@ -104,7 +104,7 @@ static int ignore(const struct nlmsghdr *h, void *arg) {
 
 /* The agent's loop asks, and has more to do than to wait for ever. */
 static void test_answer_that_does_not_come_is_an_error(void **state) {
-    _Alignas(struct nlmsghdr) char buf[64];
+    alignas(struct nlmsghdr) char buf[64];
     struct netlink n;
     struct rtgenmsg *g;
     (void) state;

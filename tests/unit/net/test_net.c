@@ -474,7 +474,7 @@ static int note_timeout(const struct nlmsghdr *h, void *longest) {
 
 /* Seconds until the host has forgotten all connections by TCP. */
 static uint32_t remembered_s(void) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct netlink n;
     struct nfgenmsg *m;
     uint32_t longest = 0;

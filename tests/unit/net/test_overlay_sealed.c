@@ -86,7 +86,7 @@ static int on_message(const struct nlmsghdr *h, void *arg) {
 }
 
 static struct handshakes handshakes(void) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct handshakes k = {0};
     struct netlink genl = {0};
     struct genlmsghdr *g;

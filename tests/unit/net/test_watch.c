@@ -23,7 +23,7 @@ static bool in_pool(const void *arg, uint32_t subnet, uint32_t prefix_len) {
 static const struct watch w = {.route_port = OWN, .concerns = in_pool};
 
 static struct watch_events address_gone(uint32_t port) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct watch_events ev = {0};
     struct ifaddrmsg *ifa;
     struct nlmsghdr *h = netlink_begin(buf, RTM_DELADDR, 0, sizeof *ifa, &ifa);
@@ -58,7 +58,7 @@ static void test_routes_of_the_host_into_the_pool_count(void **state) {
     };
     for (size_t i = 0; i < array_len(cases); i++) {
         for (int gone = 0; gone < 2; gone++) {
-            _Alignas(struct nlmsghdr) char buf[256];
+            alignas(struct nlmsghdr) char buf[256];
             struct watch_events ev = {0};
             struct rtmsg *rt;
             struct nlmsghdr *h =

@@ -22,7 +22,7 @@
 #include "runtime/net/attach.h"
 #include "runtime/net/netlink.h"
 
-_Noreturn static void broken(const char *what, int code) {
+[[noreturn]] static void broken(const char *what, int code) {
     fprintf(stderr, "set-up: %s: %s\n", what, strerror(code < 0 ? -code : code));
     exit(99);
 }
@@ -46,7 +46,7 @@ static void talk(struct nlmsghdr *h, const char *what) {
 }
 
 static void up(const char *name) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct ifinfomsg *ifi;
     struct nlmsghdr *h = netlink_begin(buf, RTM_NEWLINK, 0, sizeof *ifi, &ifi);
     ifi->ifi_index = (int) if_nametoindex(name);
@@ -55,7 +55,7 @@ static void up(const char *name) {
 }
 
 void world_address(const char *name, uint32_t ip, uint32_t prefix_len) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct ifaddrmsg *ifa;
     struct nlmsghdr *h =
         netlink_begin(buf, RTM_NEWADDR, NLM_F_CREATE | NLM_F_EXCL, sizeof *ifa, &ifa);
@@ -67,7 +67,7 @@ void world_address(const char *name, uint32_t ip, uint32_t prefix_len) {
 }
 
 void world_route(uint32_t subnet, uint32_t prefix_len, uint32_t gateway) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct rtmsg *rt;
     struct nlmsghdr *h =
         netlink_begin(buf, RTM_NEWROUTE, NLM_F_CREATE | NLM_F_EXCL, sizeof *rt, &rt);
@@ -82,7 +82,7 @@ void world_route(uint32_t subnet, uint32_t prefix_len, uint32_t gateway) {
 }
 
 void world_delete_route(uint32_t subnet, uint32_t prefix_len) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct rtmsg *rt;
     struct nlmsghdr *h = netlink_begin(buf, RTM_DELROUTE, 0, sizeof *rt, &rt);
     rt->rtm_family = AF_INET;
@@ -104,7 +104,7 @@ int world_netns(void) {
 }
 
 static void veth(const struct world_link *l, const unsigned char mac[6]) {
-    _Alignas(struct nlmsghdr) char buf[1024];
+    alignas(struct nlmsghdr) char buf[1024];
     struct ifinfomsg *ifi;
     struct nlmsghdr *h =
         netlink_begin(buf, RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL, sizeof *ifi, &ifi);
@@ -196,7 +196,7 @@ void world_cable(const struct world_link *l, uint32_t host_address) {
 }
 
 void world_bridge(const char *name) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct ifinfomsg *ifi;
     struct nlmsghdr *h =
         netlink_begin(buf, RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL, sizeof *ifi, &ifi);
@@ -209,7 +209,7 @@ void world_bridge(const char *name) {
 }
 
 void world_plug(const char *bridge, const struct world_link *l) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     unsigned char mac[6];
     struct ifinfomsg *ifi;
     next_mac(mac);
@@ -223,7 +223,7 @@ void world_plug(const char *bridge, const struct world_link *l) {
 }
 
 void world_ipv6_address(const char *name, const uint8_t ip[static 16]) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct ifaddrmsg *ifa;
     struct nlmsghdr *h =
         netlink_begin(buf, RTM_NEWADDR, NLM_F_CREATE | NLM_F_EXCL, sizeof *ifa, &ifa);
@@ -255,7 +255,7 @@ char *world_read_sysctl(const char *path) {
 }
 
 void world_delete_link(const char *name) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct ifinfomsg *ifi;
     struct nlmsghdr *h = netlink_begin(buf, RTM_DELLINK, 0, sizeof *ifi, &ifi);
     ifi->ifi_index = (int) if_nametoindex(name);
@@ -268,7 +268,7 @@ static int delete_address(const struct nlmsghdr *msg, void *arg) {
     const uint32_t *index = arg;
     struct netlink_address a;
     if (netlink_parse_address(msg, &a) < 0 || a.index != *index) return 0;
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct ifaddrmsg *ifa;
     struct nlmsghdr *h = netlink_begin(buf, RTM_DELADDR, 0, sizeof *ifa, &ifa);
     ifa->ifa_family = AF_INET;
@@ -280,7 +280,7 @@ static int delete_address(const struct nlmsghdr *msg, void *arg) {
 }
 
 void world_delete_addresses(const char *name) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct netlink n;
     struct ifaddrmsg *ifa;
     uint32_t index = if_nametoindex(name);
@@ -305,7 +305,7 @@ static int count_link(const struct nlmsghdr *h, void *arg) {
 }
 
 unsigned world_count_links(const char *prefix) {
-    _Alignas(struct nlmsghdr) char buf[256];
+    alignas(struct nlmsghdr) char buf[256];
     struct counting c = {prefix, 0};
     struct netlink n;
     struct ifinfomsg *ifi;

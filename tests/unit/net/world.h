@@ -8,7 +8,6 @@
 #ifndef ORLOP_TESTS_NET_WORLD_H
 #define ORLOP_TESTS_NET_WORLD_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

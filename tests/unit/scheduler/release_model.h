@@ -9,8 +9,6 @@
 #ifndef ORLOP_TEST_RELEASE_MODEL_H
 #define ORLOP_TEST_RELEASE_MODEL_H
 
-#include <stdbool.h>
-
 enum { DB, SCHEMA, SEED, WEB, WORKER, EXTRA, JOB, SERVICES, ALL_SERVICES = -1 };
 enum { REPLICAS_MAX = 3, IMAGES_MAX = 128 };
 

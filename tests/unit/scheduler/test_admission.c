@@ -33,10 +33,10 @@ static char dir[64];
 static struct bus_stream streams[16];
 static unsigned n_streams, n_finished;
 
-__typeof__(bus_stream_accept) __wrap_bus_stream_accept;
-__typeof__(bus_send) __wrap_bus_send;
-__typeof__(bus_end) __wrap_bus_end;
-__typeof__(bus_fail) __wrap_bus_fail;
+typeof(bus_stream_accept) __wrap_bus_stream_accept;
+typeof(bus_send) __wrap_bus_send;
+typeof(bus_end) __wrap_bus_end;
+typeof(bus_fail) __wrap_bus_fail;
 
 void __wrap_bus_stream_accept(struct bus_stream *s, const struct bus_stream_ops *ops, void *ctx) {
     s->ops = ops;

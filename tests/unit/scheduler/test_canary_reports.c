@@ -28,8 +28,8 @@ static struct route_node {
     Orlop__CanaryCounts counts;
 } n2 = {.name = "n2"}, n3 = {.name = "n3"};
 
-__typeof__(sched_propose_one) __wrap_sched_propose_one;
-__typeof__(proxy_reports_poll) __wrap_proxy_reports_poll;
+typeof(sched_propose_one) __wrap_sched_propose_one;
+typeof(proxy_reports_poll) __wrap_proxy_reports_poll;
 
 int __wrap_sched_propose_one(struct sched *s, Orlop__Entry__WhatCase what, void *body, sched_cb cb,
                              void *ctx) {

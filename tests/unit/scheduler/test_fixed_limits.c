@@ -32,8 +32,8 @@ static struct arena responses;
 static const void *response;
 static unsigned searches_of_all_apps;
 
-__typeof__(bus_respond_pb) __wrap_bus_respond_pb;
-__typeof__(volname_user) __wrap_volname_user, __real_volname_user;
+typeof(bus_respond_pb) __wrap_bus_respond_pb;
+typeof(volname_user) __wrap_volname_user, __real_volname_user;
 
 void __wrap_bus_respond_pb(struct bus_stream *s, const ProtobufCMessage *m) {
     (void) s;

@@ -274,7 +274,7 @@ static void test_a_tenant_cancels_no_removal_of_others(void **state) {
 }
 
 static size_t asked;
-__typeof__(volname_user) __real_volname_user, __wrap_volname_user;
+typeof(volname_user) __real_volname_user, __wrap_volname_user;
 
 const struct app *__wrap_volname_user(const struct state *s, const char *volume,
                                       const struct app *but) {
@@ -459,9 +459,9 @@ static void mount_often(struct fixture *f, struct shop *s, size_t n) {
 
 static void test_a_task_fits_a_message_to_its_node(void **state) {
     enum { LARGE = 6 << 20, SMALL = 15 << 10 };
-    _Static_assert(QUOTA_TASK_BYTES + CHECK_LOGINS_MAX * 3 * CHECK_LOGIN_BYTES <=
-                       BUS_FRAME_MAX - 4 * VIEW_PART_BYTES,
-                   "with logins, behind others");
+    static_assert(QUOTA_TASK_BYTES + CHECK_LOGINS_MAX * 3 * CHECK_LOGIN_BYTES <=
+                      BUS_FRAME_MAX - 4 * VIEW_PART_BYTES,
+                  "with logins, behind others");
     Orlop__KeyValue of_service = ORLOP__KEY_VALUE__INIT, of_volume = of_service;
     auto_free char *text = mem_zalloc(LARGE + 1);
     struct shop s;

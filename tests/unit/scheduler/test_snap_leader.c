@@ -44,13 +44,13 @@ static struct {
     const struct bus_stream_ops *ops;
 } seen;
 
-__typeof__(agents_conn) __wrap_agents_conn;
-__typeof__(bus_request_pb) __wrap_bus_request_pb;
-__typeof__(bus_send_pb) __wrap_bus_send_pb;
-__typeof__(bus_cancel) __wrap_bus_cancel, __wrap_bus_stream_urgent;
-__typeof__(events_note) __wrap_events_note;
-__typeof__(bus_fail) __wrap_bus_fail;
-__typeof__(api__write) __wrap_api__write;
+typeof(agents_conn) __wrap_agents_conn;
+typeof(bus_request_pb) __wrap_bus_request_pb;
+typeof(bus_send_pb) __wrap_bus_send_pb;
+typeof(bus_cancel) __wrap_bus_cancel, __wrap_bus_stream_urgent;
+typeof(events_note) __wrap_events_note;
+typeof(bus_fail) __wrap_bus_fail;
+typeof(api__write) __wrap_api__write;
 
 struct bus_conn *__wrap_agents_conn(const struct agents *a, const char *node) {
     (void) a;

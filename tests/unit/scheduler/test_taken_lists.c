@@ -551,7 +551,7 @@ static void test_what_no_node_was_asked_is_not_answered(void **state) {
 
 static bool many_names(struct bus_stream *s, uint32_t method, char *digest) {
     enum { N = 40000 };
-    static _Thread_local char texts[N][8], *names[N];
+    static thread_local char texts[N][8], *names[N];
     Orlop__ImageInfo one = ORLOP__IMAGE_INFO__INIT, *all[] = {&one};
     Orlop__ImageListAnswer m = ORLOP__IMAGE_LIST_ANSWER__INIT;
     for (int i = 0; i < N; i++) snprintf(names[i] = texts[i], sizeof *texts, "%d", i);

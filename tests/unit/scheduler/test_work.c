@@ -44,16 +44,16 @@
 enum { SERVICES = 40, MOUNTS = 100, APPS = 4 };
 
 static size_t compared, parsed, filled, ranked, searched, claimed, explained, looked_up;
-__typeof__(preemption_may_take) __real_preemption_may_take, __wrap_preemption_may_take;
-__typeof__(template_gives_volume) __real_template_gives_volume, __wrap_template_gives_volume;
-__typeof__(strcmp) __real_strcmp, __wrap_strcmp;
-__typeof__(image_name_parse) __real_image_name_parse, __wrap_image_name_parse;
-__typeof__(str_to_ipv4) __real_str_to_ipv4, __wrap_str_to_ipv4;
-__typeof__(blocks_of) __real_blocks_of, __wrap_blocks_of;
-__typeof__(preemption_claimant) __real_preemption_claimant, __wrap_preemption_claimant;
-__typeof__(place__refuse) __real_place__refuse, __wrap_place__refuse;
-__typeof__(task_head) __real_task_head, __wrap_task_head;
-__typeof__(map_get) __real_map_get, __wrap_map_get;
+typeof(preemption_may_take) __real_preemption_may_take, __wrap_preemption_may_take;
+typeof(template_gives_volume) __real_template_gives_volume, __wrap_template_gives_volume;
+typeof(strcmp) __real_strcmp, __wrap_strcmp;
+typeof(image_name_parse) __real_image_name_parse, __wrap_image_name_parse;
+typeof(str_to_ipv4) __real_str_to_ipv4, __wrap_str_to_ipv4;
+typeof(blocks_of) __real_blocks_of, __wrap_blocks_of;
+typeof(preemption_claimant) __real_preemption_claimant, __wrap_preemption_claimant;
+typeof(place__refuse) __real_place__refuse, __wrap_place__refuse;
+typeof(task_head) __real_task_head, __wrap_task_head;
+typeof(map_get) __real_map_get, __wrap_map_get;
 
 void *__wrap_map_get(const struct map *m, const char *key) {
     looked_up++;

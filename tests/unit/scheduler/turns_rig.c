@@ -65,12 +65,12 @@ void __wrap_bus_end(struct bus_stream *s);
 void __wrap_bus_respond_pb(struct bus_stream *s, const ProtobufCMessage *m);
 bool __wrap_rule_current(const struct task *t);
 bool __real_rule_current(const struct task *t);
-__typeof__(bus_fail) __wrap_bus_fail;
-__typeof__(forward_local_node) __wrap_forward_local_node;
-__typeof__(sched_propose) __wrap_sched_propose;
-__typeof__(store_when_drained) __wrap_store_when_drained;
-__typeof__(clock_gettime) __real_clock_gettime, __wrap_clock_gettime;
-__typeof__(strcmp) __real_strcmp, __wrap_strcmp;
+typeof(bus_fail) __wrap_bus_fail;
+typeof(forward_local_node) __wrap_forward_local_node;
+typeof(sched_propose) __wrap_sched_propose;
+typeof(store_when_drained) __wrap_store_when_drained;
+typeof(clock_gettime) __real_clock_gettime, __wrap_clock_gettime;
+typeof(strcmp) __real_strcmp, __wrap_strcmp;
 
 void __wrap_bus_stream_accept(struct bus_stream *s, const struct bus_stream_ops *ops, void *ctx) {
     (void) s;
@@ -135,8 +135,8 @@ bool __wrap_rule_current(const struct task *t) {
 
 size_t *logs_asked; /* NULL: no node is connected */
 
-__typeof__(agents_conn) __wrap_agents_conn;
-__typeof__(bus_request_pb) __wrap_bus_request_pb;
+typeof(agents_conn) __wrap_agents_conn;
+typeof(bus_request_pb) __wrap_bus_request_pb;
 
 struct bus_conn *__wrap_agents_conn(const struct agents *a, const char *node) {
     (void) a, (void) node;

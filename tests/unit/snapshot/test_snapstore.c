@@ -640,7 +640,7 @@ static void a_listing_names_nothing_outside(void **state) {
 /* ---- deaths ---- */
 
 /* Tells each tree that it has sealed, and sweeps all before the one before. */
-static _Noreturn void work_until_killed(struct snapstore_id last, int told) {
+[[noreturn]] static void work_until_killed(struct snapstore_id last, int told) {
     struct snapstore_swept swept;
     for (struct snapstore_tree t; try_capture(&t) == 0; last = t.id) {
         const struct snapstore_id roots[] = {last, t.id};

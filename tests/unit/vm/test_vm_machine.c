@@ -81,8 +81,8 @@ struct vm {
 };
 
 /* In a process of its own, as the first process of a jail. */
-static _Noreturn void run_machine(const int in[2], const int out[2], const int errors[2],
-                                  int report) {
+[[noreturn]] static void run_machine(const int in[2], const int out[2], const int errors[2],
+                                     int report) {
     Orlop__SandboxSpec spec = ORLOP__SANDBOX_SPEC__INIT;
     Orlop__GuestRenew renew = ORLOP__GUEST_RENEW__INIT;
     Orlop__GuestStart start = ORLOP__GUEST_START__INIT;
@@ -184,11 +184,11 @@ static void test_answers_belong_to_commands(void **state) {
 }
 
 /* It says yes to everything, and sends a state by the descriptor that it gets, if that is a socket. */
-static _Noreturn void play_qemu_11(int monitor) {
+[[noreturn]] static void play_qemu_11(int monitor) {
     static const char yes[] = "{\"return\": {\"status\": \"completed\"}}\n";
     for (;;) {
         char command[256];
-        _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(int))];
+        alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(int))];
         struct iovec iov = {command, sizeof command};
         struct msghdr m = {.msg_iov = &iov,
                            .msg_iovlen = 1,

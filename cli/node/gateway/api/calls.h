@@ -4,7 +4,6 @@
 #define ORLOP_CLI_GATEWAY_API_CALLS_H
 
 #include <protobuf-c/protobuf-c.h>
-#include <stdbool.h>
 
 #include "api.pb-c.h"
 #include "metrics.pb-c.h"

@@ -4,8 +4,6 @@
 #ifndef ORLOP_CLI_GATEWAY_API_HTTP_AUTH_H
 #define ORLOP_CLI_GATEWAY_API_HTTP_AUTH_H
 
-#include <stdbool.h>
-
 #include "proto/identity/token.h"
 #include "proto/model/tenant.h"
 

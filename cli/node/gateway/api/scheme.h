@@ -3,8 +3,6 @@
 #ifndef ORLOP_CLI_GATEWAY_API_SCHEME_H
 #define ORLOP_CLI_GATEWAY_API_SCHEME_H
 
-#include <stdbool.h>
-
 /* LISTENER is the worker's socket. PROXIED: a route ends TLS in front of it. */
 void scheme_init(int listener, bool proxied);
 bool scheme_is_secure(void);

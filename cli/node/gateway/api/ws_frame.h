@@ -3,8 +3,6 @@
 #ifndef ORLOP_CLI_GATEWAY_API_WS_FRAME_H
 #define ORLOP_CLI_GATEWAY_API_WS_FRAME_H
 
-#include <stdbool.h>
-
 #include "proto/base/buf.h"
 
 enum { WS_FRAME_MESSAGE_MAX = 1 << 20, WS_FRAME_HEAD_MAX = 10, WS_FRAME_ACCEPT_MAX = 29 };

@@ -20,7 +20,7 @@ must_use int builder_connect(int door);
 /* orlop-socket's side: receives a socket from DOOR. -EPIPE: DOOR is closed. */
 must_use int builder_accept(int door);
 /* Runs the builder with that socket as descriptor 3. ORLOP is the executable's path. */
-_Noreturn void builder_run(const struct paths *paths, char *orlop);
+[[noreturn]] void builder_run(const struct paths *paths, char *orlop);
 /* Removes the files of killed builders. No builder may be running. */
 void builder_remove_contexts(const struct paths *paths);
 

@@ -4,7 +4,6 @@
 #define ORLOP_CLI_GATEWAY_DOCKER_LIST_FILTER_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "api.pb-c.h"
 

@@ -2,7 +2,6 @@
 #include "body_decoder.h"
 
 #include <errno.h>
-#include <stdbool.h>
 #include <string.h>
 #include <zlib.h>
 

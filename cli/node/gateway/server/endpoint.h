@@ -5,7 +5,6 @@
 #define ORLOP_CLI_GATEWAY_SERVER_ENDPOINT_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/err.h"

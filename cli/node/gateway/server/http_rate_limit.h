@@ -6,7 +6,6 @@
 #ifndef ORLOP_CLI_GATEWAY_SERVER_HTTP_RATE_LIMIT_H
 #define ORLOP_CLI_GATEWAY_SERVER_HTTP_RATE_LIMIT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/err.h"

@@ -11,7 +11,6 @@
 #ifndef ORLOP_CLI_GATEWAY_SERVER_SERVER_H
 #define ORLOP_CLI_GATEWAY_SERVER_SERVER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <uv.h>

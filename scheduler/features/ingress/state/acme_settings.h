@@ -3,8 +3,6 @@
 #ifndef ORLOP_SCHEDULER_FEATURES_INGRESS_STATE_ACME_SETTINGS_H
 #define ORLOP_SCHEDULER_FEATURES_INGRESS_STATE_ACME_SETTINGS_H
 
-#include <stdbool.h>
-
 #include "proto/base/err.h"
 #include "raft.pb-c.h"
 

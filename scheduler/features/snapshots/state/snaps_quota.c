@@ -2,6 +2,7 @@
 #include "snaps_quota.h"
 
 #include <errno.h>
+#include <stdckdint.h>
 
 #include "proto/base/str.h"
 #include "proto/model/microvm.h"
@@ -160,8 +161,7 @@ uint64_t snaps_quota_undo_bytes(const struct state *s, const Orlop__Swap *w) {
     uint64_t bytes = 0;
     for (size_t i = 0; tenant_of(w->app).set && i < w->n_fills; i++) {
         if (w->kind == ORLOP__SWAP__KIND__MOVE && w->fills[i]->was_here) continue;
-        if (__builtin_add_overflow(bytes, undo_bytes_of(s, w, w->fills[i]), &bytes))
-            return UINT64_MAX;
+        if (ckd_add(&bytes, bytes, undo_bytes_of(s, w, w->fills[i]))) return UINT64_MAX;
     }
     return bytes;
 }
@@ -180,7 +180,7 @@ static int check_undo_quota(const struct state *s, const Orlop__Tenant *t, const
         if (snaps_swap_is_over(w) || w->verification || !tenant_same(w->app, next->app) ||
             str_eq(w->app, next->app))
             continue;
-        if (__builtin_add_overflow(bytes, w->aside_bytes, &bytes) || bytes > t->disk_bytes)
+        if (ckd_add(&bytes, bytes, w->aside_bytes) || bytes > t->disk_bytes)
             return err_say(why, -EDQUOT,
                            "the data kept for undo would exceed the disk quota of tenant %s: wait "
                            "for the %s of app %s, or run `orlop %s %s --accept`",

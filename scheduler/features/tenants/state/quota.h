@@ -9,7 +9,7 @@
 #include "scheduler/state/policy.h"
 
 enum { QUOTA_APPS_MAX = 100, QUOTA_NETWORKS_MAX = 128 }; /* fixed limits for every tenant */
-_Static_assert(QUOTA_NETWORKS_MAX >= QUOTA_APPS_MAX, "each app needs its default network");
+static_assert(QUOTA_NETWORKS_MAX >= QUOTA_APPS_MAX, "each app needs its default network");
 /* The limit of networks under the state version RULES. */
 unsigned quota_networks_max(uint32_t rules);
 /* Limit on routes times replicas. Each costs two proxy commands, which delay all other routes. */

@@ -3,15 +3,17 @@
 #ifndef ORLOP_SCHEDULER_FEATURES_TENANTS_STATE_QUOTA_MATH_H
 #define ORLOP_SCHEDULER_FEATURES_TENANTS_STATE_QUOTA_MATH_H
 
+#include <stdckdint.h>
+
 #include "scheduler/state/state.h"
 
 static inline uint64_t quota_mul(uint64_t a, uint64_t b) {
     uint64_t product;
-    return __builtin_mul_overflow(a, b, &product) ? UINT64_MAX : product;
+    return ckd_mul(&product, a, b) ? UINT64_MAX : product;
 }
 
 static inline void quota_add(uint64_t *to, uint64_t each, uint64_t times) {
-    if (__builtin_add_overflow(*to, quota_mul(each, times), to)) *to = UINT64_MAX;
+    if (ckd_add(to, *to, quota_mul(each, times))) *to = UINT64_MAX;
 }
 
 static inline bool quota_is_global(const Orlop__Service *d) {

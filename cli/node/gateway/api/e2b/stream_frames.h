@@ -3,7 +3,6 @@
 #ifndef ORLOP_CLI_GATEWAY_API_E2B_STREAM_FRAMES_H
 #define ORLOP_CLI_GATEWAY_API_E2B_STREAM_FRAMES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
