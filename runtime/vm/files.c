@@ -13,9 +13,13 @@ enum { TIMEOUT_MS = 30000, OUTPUT_MAX = 32 << 10 };
 
 static char qemu[] = VM_QEMU, loader[] = "/lib64/ld-linux-x86-64.so.2";
 
-/* Debian's QEMU loads its accelerator from a module, others have it built in. */
-static const char *const optional_files[] = {"/usr/lib/x86_64-linux-gnu/qemu/accel-tcg-x86_64.so",
-                                             "/usr/share/qemu/pvh.bin"};
+static const char *const optional_files[] = {
+    /* Debian's QEMU loads its accelerator from a module, others have it built in. */
+    "/usr/lib/x86_64-linux-gnu/qemu/accel-tcg-x86_64.so",
+    "/usr/share/qemu/pvh.bin",
+    /* Without it, the loader misses libraries in the directories that ld.so.conf adds. */
+    "/etc/ld.so.cache",
+};
 static const char firmware[] = "/usr/share/qemu/qboot.rom";
 
 /* "	libz.so.1 => /lib/x86_64-linux-gnu/libz.so.1 (0x...)", "	/lib64/ld-linux-x86-64.so.2 (0x...)",
@@ -51,7 +55,9 @@ static int check_version(char *output, struct err *err) {
 }
 
 static int add_libraries(char *output, struct strv *ret, struct err *err) {
-    char option[] = "--list", *argv[] = {loader, option, qemu, NULL};
+    /* QEMU runs without our LD_LIBRARY_PATH, so the list must ignore it too. */
+    char list[] = "--list", library_path[] = "--library-path", none[] = "";
+    char *argv[] = {loader, library_path, none, list, qemu, NULL};
     int r = program_capture(loader, argv, "", TIMEOUT_MS, output, OUTPUT_MAX);
     if (r > 0) r = -ENOEXEC;
     if (r == 0) r = vm_parse_libraries(output, ret);

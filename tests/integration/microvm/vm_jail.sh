@@ -19,6 +19,17 @@ dir=$(mktemp -d /var/tmp/orlop-test-XXXXXX)
 trap 'rm -rf "$dir"' EXIT
 chmod 755 "$dir"
 
+# Only the loader's cache leads to one of QEMU's libraries, as on a host with a compiler in /opt.
+mkdir "$dir/lib"
+cp "$(ldd /usr/bin/qemu-system-x86_64 | awk '$1 == "libz.so.1" {print $3}')" "$dir/lib/libz.so.1"
+mount -t tmpfs tmpfs /var/cache/ldconfig
+/sbin/ldconfig -X -C "$dir/ld.so.cache" "$dir/lib"
+mount --bind "$dir/ld.so.cache" /etc/ld.so.cache
+expect_match "QEMU's libraries" "$dir/lib/libz.so.1" "$(ldd /usr/bin/qemu-system-x86_64)"
+# The node's environment leads to another copy, but QEMU does not inherit it.
+cp -r "$dir/lib" "$dir/private-lib"
+export LD_LIBRARY_PATH=$dir/private-lib
+
 mkdir -p "$dir"/root/{bin,proc,sys,dev,etc} "$dir"/{boot,liar}
 cp "$(command -v busybox)" "$dir/root/bin/busybox"
 for name in init sbin/init modules/00-image.ko .krun_config.json; do
