@@ -149,7 +149,7 @@ step_sandbox() {
     ok orlop --tenant agents sandbox template create base --image base --cpus 0.5 --memory 160m --disk 64m
     variables=$(orlop --tenant agents sandbox env) || fail "sandbox env"
     eval "$variables"
-    NODE_PATH=/job/node_modules /job/node "$root/tests/clients/e2b_kvm.js" || fail "the SDK"
+    LD_LIBRARY_PATH=/job/node-lib NODE_PATH=/job/node_modules /job/node "$root/tests/clients/e2b_kvm.js" || fail "the SDK"
     expect_empty "sandboxes" orlop --tenant agents sandbox ls -q
 }
 
