@@ -11,6 +11,8 @@ ORLOP_TEST_PATIENCE=${ORLOP_TEST_PATIENCE:-2}
 # shellcheck source=tests/lib/sandbox.sh
 . "$test_root/tests/lib/sandbox.sh"
 require_guests
+# 0.5.0 starts no micro-VM if the loader's cache leads out of the default directories. This hides it, in the test's namespace.
+mount --bind /dev/null /etc/ld.so.cache || exit 1
 export ORLOP_MICROVM_EMULATION=1
 cd "$test_dir" || exit 1
 o() { on 1 orlop "$@"; }
