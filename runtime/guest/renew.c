@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/random.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -21,14 +22,14 @@
 enum { ENTROPY_MAX = 512, NS = 1000000000 };
 
 static int add_entropy(const ProtobufCBinaryData *e, struct err *err) {
-    struct {
-        struct rand_pool_info head;
-        char bytes[ENTROPY_MAX];
-    } pool = {{.entropy_count = (int) (8 * e->len), .buf_size = (int) e->len}, {0}};
+    union {
+        struct rand_pool_info info;
+        char bytes[sizeof(struct rand_pool_info) + ENTROPY_MAX];
+    } pool = {.info = {.entropy_count = (int) (8 * e->len), .buf_size = (int) e->len}};
     if (e->len == 0) return 0;
     if (e->len > ENTROPY_MAX)
         return err_say(err, -EINVAL, "more than %d random bytes", ENTROPY_MAX);
-    memcpy(pool.bytes, e->data, e->len);
+    memcpy(pool.bytes + offsetof(struct rand_pool_info, buf), e->data, e->len);
     auto_fd int fd = open("/dev/urandom", O_WRONLY | O_CLOEXEC);
     if (fd < 0 || ioctl(fd, RNDADDENTROPY, &pool) < 0 || ioctl(fd, RNDRESEEDCRNG) < 0)
         return err_set(err, -errno, "cannot seed the guest's random number generator");
