@@ -36,7 +36,8 @@ int guest_channel_read(struct guest_channel *c) {
     for (size_t all = 0; all < READ_BYTES;) {
         ssize_t n = read(c->fd, bytes, sizeof bytes);
         if (n < 0 && errno == EINTR) continue;
-        if (n < 0 && errno != EAGAIN) return errno == ECONNRESET ? -EPIPE : -errno;
+        if (n < 0 && errno == ECONNRESET) n = 0; /* the peer closed without reading everything */
+        if (n < 0 && errno != EAGAIN) return -errno;
         if (n <= 0) return all ? 0 : n < 0 ? -EAGAIN : -EPIPE;
         int r = buf_add(&c->in, bytes, (size_t) n);
         if (r < 0) return r;

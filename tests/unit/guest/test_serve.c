@@ -150,7 +150,7 @@ static bool hear(struct host *h) {
 static void await(struct host *h, Orlop__GuestUp__WhatCase what) {
     h->last = ORLOP__GUEST_UP__WHAT__NOT_SET;
     while (h->last != what)
-        if (!hear(h)) fail_msg("the guest has gone");
+        if (!hear(h)) fail_msg("the guest has gone; its last failure: %s", h->text);
 }
 
 static void listen_to(struct host *h, uint64_t number) {

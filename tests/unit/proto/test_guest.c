@@ -109,6 +109,27 @@ static int next_of(const void *bytes, size_t n, struct err *err) {
     return r;
 }
 
+/* A peer that closes with unread data resets the connection. */
+static void test_last_frame_comes_before_a_reset(void **) {
+    struct ends e;
+    open_ends(&e);
+    assert_int_equal(write(e.fds[0], "unread", 6), 6);
+    Orlop__GuestUp m = ORLOP__GUEST_UP__INIT, *got = NULL;
+    m.process = 7;
+    assert_int_equal(guest_channel_queue_frame(&e.guest, &m.base), 0);
+    assert_int_equal(guest_channel_flush(&e.guest), 0);
+    fd_close(&e.fds[1]);
+
+    struct arena a;
+    arena_init(&a, GUEST_UP_BUDGET);
+    assert_int_equal(guest_channel_read(&e.host), 0);
+    assert_int_equal(guest_channel_next(&e.host, &orlop__guest_up__descriptor, &a, &got, NULL), 1);
+    assert_int_equal(got->process, 7);
+    assert_int_equal(guest_channel_read(&e.host), -EPIPE);
+    arena_fini(&a);
+    close_ends(&e);
+}
+
 static void test_frame_too_long_is_refused_by_its_length(void **state) {
     (void) state;
     struct err err;
@@ -298,6 +319,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_large_frame_arrives_whole),
         cmocka_unit_test(test_several_frames_of_one_read),
+        cmocka_unit_test(test_last_frame_comes_before_a_reset),
         cmocka_unit_test(test_frame_too_long_is_refused_by_its_length),
         cmocka_unit_test(test_peer_that_takes_nothing_is_given_up),
         cmocka_unit_test(test_life_of_a_workload_and_an_exec),
