@@ -11,8 +11,6 @@ ORLOP_TEST_PATIENCE=${ORLOP_TEST_PATIENCE:-2}
 # shellcheck source=tests/lib/sandbox.sh
 . "$test_root/tests/lib/sandbox.sh"
 require_guests
-# 0.5.0 starts no micro-VM if the loader's cache leads out of the default directories. This hides it, in the test's namespace.
-mount --bind /dev/null /etc/ld.so.cache || exit 1
 export ORLOP_MICROVM_EMULATION=1
 cd "$test_dir" || exit 1
 o() { on 1 orlop "$@"; }
@@ -33,6 +31,8 @@ expect_file() { # TEMPLATE FILE CONTENT
 
 orlop_build[1]=$ORLOP_OLDER orlop_build[2]=$ORLOP_OLDER
 cluster_new 2 1
+# 0.5.0 starts no micro-VM if the loader's cache leads out of the default directories. This hides it until the machines restart.
+for m in 1 2; do expect_code 0 on $m mount --bind /dev/null /etc/ld.so.cache; done
 expect_code 0 o image import "$images/base.tar" base
 expect_code 0 o tenant create acme --disk 10g
 expect_code 0 acme sandbox template create base --image base --memory 192m --disk 64m
