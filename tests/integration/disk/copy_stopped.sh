@@ -83,6 +83,24 @@ case_unavailable_mount() {
     expect "a file outside the mount" note "$(content app:/app/note)"
 }
 
+# While the agent is stopped, the client's child process cannot finish writing its tar.
+case_killed_copy_says_so() {
+    local agent client command="^orlop cp $test_dir/large "
+    project 'volumes: ["data:/data"]'
+    run_and_stop true
+    head -c 64M /dev/zero >"$test_dir/large"
+    agent=$(as 2 holder agent)
+    kill -STOP "$agent"
+    orlop cp "$test_dir/large" app:/data >log 2>&1 &
+    client=$!
+    has_child() { [ "$(pgrep -cf "$command")" = 2 ]; }
+    wait_until 60 has_child && pkill -KILL --newest -f "$command"
+    kill -CONT "$agent"
+    wait $client
+    expect "the exit code" 1 $?
+    expect_output 0 'the copy was killed by signal 9' cat log
+}
+
 case_before_the_first_start() {
     node=m1 project 'volumes: [data:/etc, /anon, ./host:/bind], configs: [conf]' 'configs: {conf: {content: text}}'
     expect_code 0 orlop create
