@@ -15,6 +15,7 @@ static const struct usage restore_usage = {
                "name of a snapshot, the number of a backup, 'latest' for the newest backup, or an\n"
                "exported file. The command shows its plan, and asks for confirmation on a\n"
                "terminal. Where there is room, the replaced data is kept as a snapshot.\n"
+               "If a service has the name of a volume, write the volume as volume:NAME.\n"
                "\n"
                "'orlop restore --cluster [REPOSITORY]' restores a whole cluster from a backup.\n"
                "'orlop restore FILE' restores only the cluster state, from 'orlop backup state':\n"

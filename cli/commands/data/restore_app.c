@@ -12,6 +12,7 @@
 #include "cli/output/prompt.h"
 #include "cli/output/render.h"
 #include "proto/base/mem.h"
+#include "proto/model/restore_operand.h"
 #include "proto/model/snapshot_names.h"
 #include "proto/model/zone.h"
 #include "restore.h"
@@ -281,7 +282,8 @@ int restore_app(struct cli *cli, struct client *c, const struct usage *u, const 
                             .request = ORLOP__SNAP_ROLLBACK_REQUEST__INIT};
     Orlop__SnapRollbackRequest *q = &x.request;
     bool names_app = false;
-    int r = args->n ? operand_is_app(&x, args->operands[0], &names_app) : 0;
+    const bool may_name_app = args->n && !restore_operand_is_only_volume(args->operands[0]);
+    int r = may_name_app ? operand_is_app(&x, args->operands[0], &names_app) : 0;
     if (r) return r;
     q->services = how->services = args->operands + names_app;
     q->n_services = how->n_services = (size_t) args->n - names_app;

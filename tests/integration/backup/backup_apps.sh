@@ -67,7 +67,7 @@ case_volume_that_is_no_longer_mounted() {
     db=$(orlop inspect shop-db-1 --format '{{.Id}} {{.State.StartedAt}}')
 
     read -ra advice < <(orlop data ls --format json | jq -r '.[] | select(.name == "shop_old").restore')
-    expect_match "the advice" '^orlop restore shop shop_old --from [0-9]+$' "${advice[*]}"
+    expect_match "the advice" '^orlop restore shop volume:shop_old --from [0-9]+$' "${advice[*]}"
     expect_output 0 'volume shop_old' "${advice[@]}"
     expect "the container" "$db" "$(orlop inspect shop-db-1 --format '{{.Id}} {{.State.StartedAt}}')"
     expect_output 0 '^live$' shop exec -T db cat /data/word
@@ -85,5 +85,36 @@ case_volume_that_is_no_longer_mounted() {
     expect_code 0 shop down
     expect_code 0 orlop restore shop shop_old --from good
     expect_absent "apps" shop orlop app ls -q
+}
+
+case_tenants_volume_with_the_name_of_its_service() {
+    local advice
+    store() { orlop --tenant acme -p store "$@"; }
+    up_with() {
+        store -f - up <<<"{volumes: {$1: {name: $1}, wal: {}}, services: {db: {image: busybox, command: [sleep, inf],
+            stop_signal: SIGKILL, volumes: ['$1:/data', 'wal:/wal'], deploy: {update_config: {monitor: 1ms}}}}}"
+    }
+    write() { expect_code 0 store exec -T db sh -c "echo $1 | tee /data/word >/wal/word"; }
+    words() { store exec -T db cat /data/word /wal/word | xargs; }
+    expect_code 0 orlop backup setup --schedule "$never" "${repository[@]}"
+    expect_code 0 up_with db
+    write saved
+    expect_code 0 orlop backup run
+    write damaged
+    expect_code 0 up_with new
+    write live
+
+    read -ra advice < <(orlop data ls --format json | jq -r '.[] | select(.name == "acme@db").restore')
+    expect_code 0 "${advice[@]}"
+    expect "the words after the advised restore" "live live" "$(words)"
+    expect_code 0 up_with db
+    expect "the words with that volume" "saved live" "$(words)"
+
+    echo "one path, without the app's name"
+    write damaged
+    expect_code 0 store restore volume:db --from latest --path /word
+    expect "the words" "saved damaged" "$(words)"
+    expect_output 5 'no volume wal was saved' store restore volume:wal --from latest
+    expect_output 5 'no volume +was saved' store restore volume: --from latest
 }
 run_cases "$@"

@@ -8,6 +8,7 @@
 
 #include "coverage.h"
 #include "data_snapshots.h"
+#include "proto/model/restore_operand.h"
 #include "proto/model/state_version.h"
 #include "proto/model/zone.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
@@ -356,24 +357,31 @@ bool contents_are_known(const struct state *s) {
     return !m || (m->record->contents ? !m->record->contents->truncated : !m->record->attempt);
 }
 
-/* The service or volume to restore for E; "": the whole app. */
-static const char *part_to_restore(const struct state *s, const Orlop__DataEntry *e,
-                                   const Orlop__BackupEntry *m) {
-    const char *volume = e->kind == DATA_KIND(VOLUME) ? tenant_bare(e->name) : "";
-    if (m->data_only) return volume;
-    if (!data_deployed_app(s, m->app)) return "";
+struct restore_operand {
+    const char *prefix, *name; /* both empty: the whole app */
+};
 
-    /* Restoring more than a volume that the app no longer mounts would overwrite the data that it uses now. */
-    return str_eq(m->app, e->app) && *e->service ? e->service : volume;
+static struct restore_operand operand_to_restore(const struct state *s, const Orlop__DataEntry *e,
+                                                 const Orlop__BackupEntry *m) {
+    const struct restore_operand whole_app = {"", ""};
+    if (!m->data_only && !data_deployed_app(s, m->app)) return whole_app;
+
+    const bool is_mounted = !m->data_only && str_eq(m->app, e->app) && *e->service;
+    if (is_mounted) return (struct restore_operand){"", e->service};
+
+    /* Restoring more than an unused volume would overwrite the data that the app uses now. The saved app may have a
+     * service of the volume's name. */
+    if (e->kind != DATA_KIND(VOLUME)) return whole_app;
+    return (struct restore_operand){RESTORE_VOLUME_PREFIX, tenant_bare(e->name)};
 }
 
 void contents_format_restore_command(const struct state *s, const Orlop__DataEntry *e,
                                      const Orlop__BackupEntry *m, char *command) {
     const struct tenant_id owner = tenant_of(m->app);
-    const char *part = part_to_restore(s, e, m);
-    snprintf(command, ERR_TEXT_MAX, "orlop%s%s restore %s%s%s --from %" PRIu64,
-             owner.set ? " --tenant " : "", owner.name, tenant_bare(m->app), *part ? " " : "", part,
-             m->backup);
+    const struct restore_operand part = operand_to_restore(s, e, m);
+    snprintf(command, ERR_TEXT_MAX, "orlop%s%s restore %s%s%s%s --from %" PRIu64,
+             owner.set ? " --tenant " : "", owner.name, tenant_bare(m->app), *part.name ? " " : "",
+             part.prefix, part.name, m->backup);
 }
 
 int contents_restore_command(const struct state *s, const Orlop__DataEntry *e, char *command) {

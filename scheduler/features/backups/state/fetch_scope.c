@@ -3,6 +3,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/subpath.h"
+#include "proto/model/restore_operand.h"
 #include "scheduler/features/snapshots/state/binds.h"
 #include "scheduler/features/snapshots/state/subset.h"
 #include "scheduler/features/snapshots/state/swaps.h"
@@ -29,7 +30,7 @@ char *fetch_scope_requested_subpath(struct arena *a, const struct spec *spec,
                                     const Orlop__SnapPlace *place) {
     for (size_t i = 0; i < q->n_services; i++) {
         const struct spec_service *def = spec_find(spec, q->services[i]);
-        if (*place->volume && str_eq(tenant_bare(place->volume), q->services[i])) {
+        if (restore_operand_matches_volume(q->services[i], tenant_bare(place->volume))) {
             if (!*q->path) return arena_strdup(a, "");
             if (!def)
                 return subpath_is_clean_absolute(q->path) ? arena_strdup(a, q->path + 1) : NULL;

@@ -6,6 +6,7 @@
 #include "binds.h"
 #include "info.h"
 #include "pb_list.h"
+#include "proto/model/restore_operand.h"
 #include "proto/model/state_version.h"
 #include "rollback_internal.h"
 #include "scheduler/state/data/data_apps.h"
@@ -86,9 +87,16 @@ static int plan_unmounted_restore(struct rollback *b, const struct data_list *pr
     return strv_add(&b->host_paths, p->place->path);
 }
 
-static bool has_volume(const Orlop__Snap *m, const char *name) {
-    for (size_t i = 0; *name && i < m->n_parts; i++)
-        if (str_eq(tenant_bare(m->parts[i]->place->volume), name)) return true;
+static bool has_volume(const Orlop__Snap *m, const char *operand) {
+    for (size_t i = 0; i < m->n_parts; i++)
+        if (restore_operand_matches_volume(operand, tenant_bare(m->parts[i]->place->volume)))
+            return true;
+    return false;
+}
+
+static bool selects_volume(const struct rollback_options *o, const char *volume) {
+    for (size_t i = 0; i < o->n_services; i++)
+        if (restore_operand_matches_volume(o->services[i], tenant_bare(volume))) return true;
     return false;
 }
 
@@ -96,7 +104,8 @@ static bool has_volume(const Orlop__Snap *m, const char *name) {
 bool data_only_args_are_volumes(const struct rollback *b) {
     const struct rollback_options *o = b->options;
     if (!o->n_services) return false;
-    if (lacks_definition(b->spec->app)) return true;
+    if (lacks_definition(b->spec->app) || restore_operand_is_only_volume(o->services[0]))
+        return true;
     return has_volume(b->snap, o->services[0]) &&
            (!spec_find(b->spec, o->services[0]) || (b->snap->data_only && str_empty(o->path)));
 }
@@ -104,7 +113,8 @@ bool data_only_args_are_volumes(const struct rollback *b) {
 int data_only_check_volumes(const struct rollback *b, struct err *why) {
     for (size_t i = 0; i < b->options->n_services; i++)
         if (!has_volume(b->snap, b->options->services[i]))
-            return err_say(why, -ENOENT, "no volume %.100s was saved%s", b->options->services[i],
+            return err_say(why, -ENOENT, "no volume %.100s was saved%s",
+                           restore_operand_volume_name(b->options->services[i]),
                            lacks_definition(b->spec->app)
                                ? "; this copy has no services, so name a volume"
                                : "");
@@ -117,8 +127,7 @@ int data_only_plan_restore(struct rollback *b, struct err *why) {
     int r = data_list(b->s, (struct data_filter){.app = b->snap->app}, &present);
     for (size_t i = 0; !r && i < b->snap->n_parts; i++) {
         const Orlop__SnapPart *p = b->snap->parts[i];
-        if (b->by_volume && !pb_list_has(o->services, o->n_services, tenant_bare(p->place->volume)))
-            continue;
+        if (b->by_volume && !selects_volume(o, p->place->volume)) continue;
         if (*p->place->volume)
             r = rollback__plan_volume_restore(b, p, why);
         else if (snap_is_bind(p->place) && !p->place->project_file && !o->n_services)

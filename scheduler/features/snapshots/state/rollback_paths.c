@@ -6,6 +6,7 @@
 #include "binds.h"
 #include "info.h"
 #include "proto/base/mem.h"
+#include "proto/model/restore_operand.h"
 #include "proto/model/state_version.h"
 #include "rollback_internal.h"
 #include "scheduler/state/data/data_records.h"
@@ -278,7 +279,8 @@ static int plan_bind_path_restore(struct rollback *b, const Orlop__SnapPart *p, 
 static int plan_restore_by_volume(struct rollback *b, struct err *why) {
     int r = 0;
     for (size_t i = 0; !r && i < b->snap->n_parts; i++)
-        if (str_eq(tenant_bare(b->snap->parts[i]->place->volume), b->options->services[0]))
+        if (restore_operand_matches_volume(b->options->services[0],
+                                           tenant_bare(b->snap->parts[i]->place->volume)))
             r = plan_volume_path_restore(b, b->snap->parts[i], b->options->path + 1, why);
     return r;
 }
