@@ -87,7 +87,10 @@ expect_match "a wrong password" "$host rejected the credentials" "$out"
 expect_code 0 login "$registry_password"
 refused "a small disk" "its layers need [0-9]+ MiB, and the disk of $ORLOP_STATE_DIR/images has room for 0"
 
+# The failed pull has asked for a garbage collection. If that ran late, it would delete the next pull's partial downloads.
+node_stop
 mount -o remount,size=2g "$ORLOP_STATE_DIR"
+node_start
 total=$(find private/data -path '*/blobs/sha256/*' -name data -printf '%s\n' | awk '{n += $1} END {print n}')
 line 6000000
 refused "a registry that stops" "$host does not respond: Connection refused"
