@@ -51,12 +51,15 @@ case_volumes_on_different_nodes() {
 }
 
 case_node_is_down() {
+    local operand
     expect_output 0 'While it is up, they overwrite' o node drain m2 -d
     expect_code 0 o node activate m2
     machine_kill 2
     eventually '^m2 +down' o node ls
-    expect_output 1 'volume shop_rows is on node m2, which is down; restore its service db' o restore shop shop_rows --from 1
-    expect_code 0 o restore shop shop_old --from 1
+    for operand in shop_rows volume:shop_rows; do
+        expect_output 1 'volume shop_rows is on node m2, which is down; restore its service db' o restore shop "$operand" --from 1
+    done
+    expect_code 0 o restore shop volume:shop_old --from 1
     expect_absent "the output" constraints echo "$out"
 
     machine_boot 2

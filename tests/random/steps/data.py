@@ -39,7 +39,8 @@ async def restore(world: World, copy: Copy, scope: str, older_form: bool = False
     if scope != "app":
         world.latest = latest  # db may keep its old revision until the next deployment
     line = f"app rollback --binds --{'backup' if copy.source.isdigit() else 'snapshot'}" if older_form else "restore --from"
-    selection = {"app": "", "db": "db", "volume": f"{app.NAME}_data", "path": "db --path /data/rows"}[scope]
+    volume = f"{app.NAME}_data" if older_form else f"volume:{app.NAME}_data"
+    selection = {"app": "", "db": "db", "volume": volume, "path": "db --path /data/rows"}[scope]
     command = await reset(world, f"{line} {copy.source} {app.NAME} {selection}", world.stores if scope == "app" else ["db"], copy.start)
     for node, store in re.findall(r"node m(\d) is unreachable, but (\w+) may still be serving", command.output):
         world.history.divergences.append(Divergence(command.start, inf, store, int(node)))
