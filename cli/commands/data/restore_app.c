@@ -287,7 +287,8 @@ int restore_app(struct cli *cli, struct client *c, const struct usage *u, const 
     if (r) return r;
     q->services = how->services = args->operands + names_app;
     q->n_services = how->n_services = (size_t) args->n - names_app;
-    if (how->path && how->n_services != 1) return args_error(u, "--path needs exactly one SERVICE");
+    if (how->path && how->n_services != 1)
+        return args_error(u, "--path needs exactly one SERVICE or VOLUME");
     auto_free char *app = names_app ? need(mem_strdup(args->operands[0])) : NULL;
     if (!app) r = project_app(cli, how->snapshot || how->file, &app);
     if (r) return r;

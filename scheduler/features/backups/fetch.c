@@ -6,6 +6,7 @@
 
 #include "api.h"
 #include "proto/base/mem.h"
+#include "proto/model/restore_operand.h"
 #include "scheduler/features/snapshots/state/snaps_quota.h"
 #include "scheduler/state/data/data_records.h"
 #include "scheduler/state/data/locality.h"
@@ -269,16 +270,24 @@ static void request_image(struct operation *op, const char *digest) {
         PB_LIST_ADD_WORD(&op->arena, &b->request, images, digest);
 }
 
-/* A volume that several apps use is saved with only one of them. */
-static void report_volumes_of_other_app(struct fetch_op *x, const Orlop__BackupApp *other) {
+static bool is_mounted_or_requested(const struct fetch_op *x, const char *volume) {
+    const Orlop__BackupFetchRequest *q = x->op.input;
     const Orlop__App *manifest = x->app->manifest;
+    for (size_t i = 0; i < manifest->n_volumes; i++)
+        if (str_eq(manifest->volumes[i]->name, volume)) return true;
+    for (size_t i = 0; tenant_same(volume, q->app) && i < q->n_services; i++)
+        if (restore_operand_matches_volume(q->services[i], tenant_bare(volume))) return true;
+    return false;
+}
+
+/* A volume is saved with only one app, even if several use it. One that no app uses is saved with DATA_NO_APP. */
+static void report_volumes_of_other_app(struct fetch_op *x, const Orlop__BackupApp *other) {
     for (size_t i = 0; i < other->n_uploads; i++)
         for (size_t k = 0; k < other->uploads[i]->n_parts; k++) {
             const char *volume = other->uploads[i]->parts[k]->place->volume;
-            for (size_t v = 0; *volume && v < manifest->n_volumes; v++)
-                if (str_eq(manifest->volumes[v]->name, volume))
-                    op_progress(&x->op.base, "%s: omitting volume %s, which is saved with app %s",
-                                x->app->status->app, tenant_bare(volume), other->status->app);
+            if (*volume && is_mounted_or_requested(x, volume))
+                op_progress(&x->op.base, "%s: omitting volume %s, which is saved with app %s",
+                            x->app->status->app, tenant_bare(volume), other->status->app);
         }
 }
 

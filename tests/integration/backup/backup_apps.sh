@@ -71,13 +71,23 @@ case_volume_that_is_no_longer_mounted() {
     expect_output 0 'volume shop_old' "${advice[@]}"
     expect "the container" "$db" "$(orlop inspect shop-db-1 --format '{{.Id}} {{.State.StartedAt}}')"
     expect_output 0 '^live$' shop exec -T db cat /data/word
+    expect_output 5 'has finished.* snapshot shop-before-restore-.* has the data' orlop restore shop --undo
+
+    echo "a later backup has it under another name"
+    expect_code 0 orlop backup run
+    expect_output 5 'volume shop_old, which is saved with app orlop-volumes' orlop restore shop volume:shop_old --from latest
     expect_code 0 up_with old
     expect_output 0 '^saved$' shop exec -T db cat /data/word
 
     echo "a mounted volume, from a snapshot"
     expect_code 0 shop snapshot create --name good
     expect_code 0 shop exec -T db rm /data/word
-    expect_output 5 'no volume db was saved' orlop restore shop shop_old db --from good
+    expect_output 5 'db is a service, and shop_old is a volume' orlop restore shop shop_old db --from good
+    expect_output 5 'db is a service, and volume:shop_old is a volume' orlop restore shop db volume:shop_old --from good
+    expect_output 5 "snapshot good has no service or volume 'SHOP_OLD'" orlop restore shop SHOP_OLD --from good
+    expect_absent "the plan" 'stopped containers' orlop restore shop shop_old --from good --dry-run
+    expect_code 0 shop stop
+    expect_output 0 'also starts the stopped containers of db' orlop restore shop shop_old --from good --dry-run
     expect_code 0 orlop restore shop shop_old --from good
     expect_output 0 '^saved$' shop exec -T db cat /data/word
 
@@ -114,7 +124,12 @@ case_tenants_volume_with_the_name_of_its_service() {
     write damaged
     expect_code 0 store restore volume:db --from latest --path /word
     expect "the words" "saved damaged" "$(words)"
-    expect_output 5 'no volume wal was saved' store restore volume:wal --from latest
-    expect_output 5 'no volume +was saved' store restore volume: --from latest
+    expect_output 5 'name it as volume:store_wal' store restore volume:wal --from latest
+    expect_output 5 "has no volume ''" store restore volume: --from latest
+
+    echo "after a volume, that name still means the service"
+    expect_output 5 'db is a service, and volume:db is a volume' store restore volume:db db --from latest
+    expect_output 5 'db is a service, and store_wal is a volume' store restore store store_wal db --from latest
+    expect "the words" "saved damaged" "$(words)"
 }
 run_cases "$@"

@@ -32,7 +32,7 @@ expect_code 0 o node label m1 db=yes
 
 case_undo_replaces_only_that_volume() {
     local undo
-    expect_output 5 "has no service rows; that volume's full name is shop_rows" o restore shop rows --from 1
+    expect_output 5 'rows is a volume.s key .* volume:shop_rows' o restore shop rows --from 1
     expect_code 0 run db 'echo newer >/rows/word'
     expect_code 0 o restore shop shop_rows --from 1
     read -ra undo < <(sed -n "s/.*data back, run 'orlop \(.*\)'/\1/p" <<<"$out")

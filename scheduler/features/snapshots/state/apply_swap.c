@@ -265,9 +265,16 @@ int apply__swap_step(struct state *s, const Orlop__EntrySwapStep *e, struct err 
     return enter_phase(s, next, is_back ? ORLOP__SWAP__PHASE__FAILED : w->phase + 1);
 }
 
-static int check_can_undo_or_accept(const Orlop__Swap *w, const Orlop__SwapBeginRequest *r,
-                                    struct err *why) {
+static int check_can_undo_or_accept(const struct state *s, const Orlop__Swap *w,
+                                    const Orlop__SwapBeginRequest *r, struct err *why) {
     const char *app = tenant_bare(r->swap->app);
+    if (r->undo && w && w->phase == ORLOP__SWAP__PHASE__DONE &&
+        keep_find_pre_restore_snapshot(s, w))
+        return err_say(
+            why, -ENOENT,
+            "the restore of app %s has finished, so it cannot be undone; snapshot %s has "
+            "the data that it replaced",
+            app, w->keep_as);
     if (!w || snaps_swap_is_over(w))
         return err_say(why, -ENOENT,
                        "app %s has no rollback or move to %s: the previous data is kept only until "
@@ -341,7 +348,7 @@ int apply__check_swap_request(const struct state *s, const Orlop__SwapBeginReque
     if (r->undo && w && swaps_is_irreversible(s, w))
         return err_say(why, -EINVAL, "app %s has its data from a %s, which cannot be undone",
                        tenant_bare(w->app), w->failover ? "failover" : "cluster restore");
-    if (r->undo || r->accept) return check_can_undo_or_accept(w, r, why);
+    if (r->undo || r->accept) return check_can_undo_or_accept(s, w, r, why);
     int e = snaps_check_swap(r->swap, why);
     if (!e && (r->manifest || (!a && !data_only_is_files_only_swap(s, r->swap))))
         e = apply__check_manifest(r->manifest, r->swap->app, why);

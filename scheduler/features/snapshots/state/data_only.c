@@ -87,38 +87,10 @@ static int plan_unmounted_restore(struct rollback *b, const struct data_list *pr
     return strv_add(&b->host_paths, p->place->path);
 }
 
-static bool has_volume(const Orlop__Snap *m, const char *operand) {
-    for (size_t i = 0; i < m->n_parts; i++)
-        if (restore_operand_matches_volume(operand, tenant_bare(m->parts[i]->place->volume)))
-            return true;
-    return false;
-}
-
 static bool selects_volume(const struct rollback_options *o, const char *volume) {
     for (size_t i = 0; i < o->n_services; i++)
         if (restore_operand_matches_volume(o->services[i], tenant_bare(volume))) return true;
     return false;
-}
-
-/* If a service and a volume have the same name, it means the service, unless the copy has only data and there is no --path. */
-bool data_only_args_are_volumes(const struct rollback *b) {
-    const struct rollback_options *o = b->options;
-    if (!o->n_services) return false;
-    if (lacks_definition(b->spec->app) || restore_operand_is_only_volume(o->services[0]))
-        return true;
-    return has_volume(b->snap, o->services[0]) &&
-           (!spec_find(b->spec, o->services[0]) || (b->snap->data_only && str_empty(o->path)));
-}
-
-int data_only_check_volumes(const struct rollback *b, struct err *why) {
-    for (size_t i = 0; i < b->options->n_services; i++)
-        if (!has_volume(b->snap, b->options->services[i]))
-            return err_say(why, -ENOENT, "no volume %.100s was saved%s",
-                           restore_operand_volume_name(b->options->services[i]),
-                           lacks_definition(b->spec->app)
-                               ? "; this copy has no services, so name a volume"
-                               : "");
-    return 0;
 }
 
 int data_only_plan_restore(struct rollback *b, struct err *why) {
@@ -135,8 +107,7 @@ int data_only_plan_restore(struct rollback *b, struct err *why) {
     }
     if (!r && o->n_services && !b->by_volume) r = rollback__plan_bind_restores(b, why);
     if (!r && o->n_services && !b->swap->n_fills)
-        r = err_say(why, -ENOENT, "the app was down, and no data of %.64s was saved",
-                    o->services[0]);
+        r = err_say(why, -ENOENT, "this copy has no data of service %.64s", o->services[0]);
     if (!b->app && b->snap->data_only && !str_eq(tenant_bare(b->snap->app), DATA_NO_APP))
         rollback__note(b, "this copy has only its data; `orlop up` starts it");
     if (!r) r = data_only_plan_project_files(b);

@@ -20,10 +20,6 @@ bool data_only_is_files_only_swap(const struct state *s, const Orlop__Swap *w);
 /* For apply, when W begins: the data that it restores keeps the definition that was saved with it. */
 must_use int data_only_keep_definition(struct state *s, const Orlop__Swap *w);
 
-/* Whether the options name saved volumes instead of services. */
-bool data_only_args_are_volumes(const struct rollback *b);
-/* -ENOENT if one of those was not saved. */
-must_use int data_only_check_volumes(const struct rollback *b, struct err *why);
 /* Plans the fills of a data-only snapshot. */
 must_use int data_only_plan_restore(struct rollback *b, struct err *why);
 /* Plans to restore the project files that no service mounts, if they are missing. */

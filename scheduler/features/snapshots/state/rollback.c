@@ -553,8 +553,7 @@ int rollback_plan_with(struct arena *a, const struct state *s, const Orlop__Snap
     if (!r) r = spec_copy(ret->manifest, m->revision, &b.spec);
     if (!r) r = spec_seal(b.spec);
     selected.data_only |= lacks_definition(ret->manifest);
-    b.by_volume = !r && data_only_args_are_volumes(&b);
-    if (b.by_volume) r = data_only_check_volumes(&b, why);
+    if (!r) r = rollback__resolve_operands(&b, why);
     if (!r && o->n_services && !b.by_volume)
         r = subset_filter_by_services(a, b.spec, m, o->services, o->n_services, &selected, why);
     if (!r)

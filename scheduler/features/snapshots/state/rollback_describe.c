@@ -59,6 +59,15 @@ static bool runs_once(const struct spec_service *def, const struct service *svc)
                           t->status.state == ORLOP__TASK_STATE__COMPLETE));
 }
 
+static void note_if_stopped(struct arena *a, const struct service *svc,
+                            Orlop__SnapRollbackPlan *ret) {
+    char text[PLAN_LINE_MAX];
+    if (!svc->n_resting) return;
+
+    snprintf(text, sizeof text, "the restore also starts the stopped containers of %s", svc->name);
+    PB_LIST_ADD_WORD(a, ret, notes, text);
+}
+
 /* NOW and SAVED may be NULL. */
 static void list_service_definition_change(struct arena *a, const struct spec_service *now,
                                            const struct spec_service *saved,
@@ -96,6 +105,7 @@ void rollback_describe(struct arena *a, const struct state *s, const Orlop__Swap
     if (q->manifest && (spec_copy(q->manifest, 0, &restored) < 0 || spec_seal(restored) < 0))
         a->exhausted = true;
     list_overwrites(a, w, ret);
+    for (size_t i = 0; i < w->n_notes; i++) PB_LIST_ADD(a, ret, notes, w->notes[i]);
     for (size_t i = 0; !a->exhausted && i < w->n_services; i++) {
         const struct service *svc = app ? map_get(&app->services, w->services[i]) : NULL;
         const struct spec_service *def = restored ? spec_find(restored, w->services[i]) : NULL;
@@ -104,10 +114,9 @@ void rollback_describe(struct arena *a, const struct state *s, const Orlop__Swap
         list_service_definition_change(a, now, def, ret);
         if (def) PB_LIST_ADD(a, ret, restarts, w->services[i]);
         if (runs_once(def, svc)) PB_LIST_ADD(a, ret, reruns, w->services[i]);
+        if (def && svc) note_if_stopped(a, svc, ret);
         if (svc) warn_of_second_writer(a, svc, ret);
     }
     if (app && restored && w->n_only) list_affected_services(a, app, q, ret);
     spec_unref(restored);
-    ret->notes = w->notes;
-    ret->n_notes = w->n_notes;
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The state of one rollback plan, shared by rollback.c and rollback_paths.c. */
+/* The state of one rollback plan, shared by the files that make it. */
 #ifndef ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_STATE_ROLLBACK_INTERNAL_H
 #define ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_STATE_ROLLBACK_INTERNAL_H
 
@@ -20,6 +20,9 @@ struct rollback {
     uint32_t last_node;      /* the position of next_accepting_node() */
     Orlop__Swap *swap;
 };
+
+/* Sets by_volume. -ENOENT unless the options name only saved services, or only saved volumes. */
+must_use int rollback__resolve_operands(struct rollback *b, struct err *why);
 
 /* P NULL: PLACE is only set aside. NULL: out of memory. */
 Orlop__SwapFill *rollback__add_part_restore(struct rollback *b, const Orlop__SnapPlace *place,

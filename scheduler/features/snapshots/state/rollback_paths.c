@@ -289,11 +289,11 @@ int rollback__plan_path_restore(struct rollback *b, struct err *why) {
     const char *path = b->options->path;
     if (strlen(path) > RESTORE_PATH_MAX || !subpath_is_clean_absolute(path))
         return err_say(why, -EINVAL,
-                       "--path must be an absolute path in the container, without . or .., of at "
-                       "most %d bytes",
-                       RESTORE_PATH_MAX);
+                       "--path must be an absolute path in the %s, without . or .., of at most %d "
+                       "bytes",
+                       b->by_volume ? "volume" : "container", RESTORE_PATH_MAX);
     if (b->options->n_services != 1)
-        return err_say(why, -EINVAL, "--path needs exactly one service");
+        return err_say(why, -EINVAL, "--path needs exactly one service or volume");
     if (b->by_volume) return plan_restore_by_volume(b, why);
     const struct spec_service *def = spec_find(b->spec, b->options->services[0]);
     if (b->app ? !spec_find(b->app->spec, def->def->name) : b->s->rules < RULES_DATA_RECORDS)

@@ -48,27 +48,13 @@ bool subset_service_uses_place(const struct spec *p, const struct spec_service *
     return false;
 }
 
-/* The user may have meant a volume, by its key in the Compose file. */
-static int fail_unknown_service(const struct spec *p, const Orlop__Snap *m, const char *name,
-                                struct err *why) {
-    const Orlop__Volume *v = spec_volume(p, name);
-    return err_say(why, -ENOENT, "%s%s has no service %.64s%s%.64s",
-                   m->imported ? "the saved app " : "snapshot ",
-                   m->imported ? tenant_bare(m->app) : m->name, name,
-                   v ? "; that volume's full name is " : "", v ? tenant_bare(v->name) : "");
-}
-
 int subset_filter_by_services(struct arena *a, const struct spec *p, const Orlop__Snap *m,
                               char *const *services, size_t n, Orlop__Snap *ret, struct err *why) {
     if (n > SUBSET_SERVICES_MAX)
         return err_say(why, -E2BIG, "select at most %d services", SUBSET_SERVICES_MAX);
     *ret = *m;
     ret->n_services = ret->n_parts = 0;
-    for (size_t i = 0; i < n; i++) {
-        if (!spec_find(p, services[i]) || !snap_covers(m, services[i]))
-            return fail_unknown_service(p, m, services[i], why);
-        PB_LIST_ADD_WORD(a, ret, services, services[i]);
-    }
+    for (size_t i = 0; i < n; i++) PB_LIST_ADD_WORD(a, ret, services, services[i]);
     for (size_t i = 0; i < m->n_parts; i++) {
         size_t k = 0;
         while (k < n &&
