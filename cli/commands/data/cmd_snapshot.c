@@ -79,7 +79,10 @@ static int snapshot_create(struct cli *cli, int argc, char **argv) {
 }
 
 static json_t *show_services(json_t *list, const struct field_of *of) {
-    return json_array_size(list) ? rows_format_first_item(list, of) : json_string("all");
+    if (json_array_size(list)) return rows_format_first_item(list, of);
+
+    const bool is_data_only = json_is_true(json_object_get(of->row, "data_only"));
+    return json_string(is_data_only ? "none (data only)" : "all");
 }
 
 static json_t *show_memory(json_t *has, const struct field_of *of) {

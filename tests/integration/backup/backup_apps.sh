@@ -73,6 +73,13 @@ case_volume_that_is_no_longer_mounted() {
     expect_output 0 '^live$' shop exec -T db cat /data/word
     expect_output 5 'has finished.* snapshot shop-before-restore-.* has the data' orlop restore shop --undo
 
+    echo "the snapshot of the replaced volume is not one of the whole app"
+    local kept
+    kept=$(shop snapshot ls -q)
+    expect_output 0 "^$kept +shop +none \(data only\) " shop snapshot ls
+    expect_output 5 'has no data of service db' orlop restore shop db --from "$kept"
+    expect_output 5 "has no service or volume 'shop_new'" orlop restore shop shop_new --from "$kept"
+
     echo "a later backup has it under another name"
     expect_code 0 orlop backup run
     expect_output 5 'volume shop_old, which is saved with app orlop-volumes' orlop restore shop volume:shop_old --from latest
@@ -81,6 +88,7 @@ case_volume_that_is_no_longer_mounted() {
 
     echo "a mounted volume, from a snapshot"
     expect_code 0 shop snapshot create --name good
+    expect_output 0 '^good +shop +all ' shop snapshot ls
     expect_code 0 shop exec -T db rm /data/word
     expect_output 5 'db is a service, and shop_old is a volume' orlop restore shop shop_old db --from good
     expect_output 5 'db is a service, and volume:shop_old is a volume' orlop restore shop db volume:shop_old --from good

@@ -19,10 +19,15 @@ const ofSnapshot = (s: SnapInfo): Status => SNAPSHOT_STATES[s.state] ?? { tone: 
 const copiesOf = (s: SnapInfo) =>
   [...s.node_copies, ...s.copies, ...s.missing_copies.map((to) => `${to} (missing)`)].join(", ") || "none";
 
+function contentsOf(s: SnapInfo): string {
+  if (s.services.length) return `${s.app}: ${s.services.join(", ")}`;
+  return s.data_only ? `${s.app} (data only)` : s.app;
+}
+
 const SNAPSHOTS: Column<SnapInfo>[] = [
   { name: "Snapshot", look: "quarter", text: (s) => s.name },
   { name: "Status", width: 8, text: (s) => ofSnapshot(s).word, cell: (s) => <State of={ofSnapshot(s)} /> },
-  { name: "App", look: "wider", text: (s) => (s.services.length ? `${s.app}: ${s.services.join(", ")}` : s.app) },
+  { name: "App", look: "wider", text: contentsOf },
   {
     name: "Copies",
     look: "wide",

@@ -205,6 +205,7 @@ Orlop__SnapInfo *snap_info(struct arena *a, const struct state *s, const Orlop__
     out->n_copies = m->n_copies;
     out->imported = m->imported;
     out->automatic = snap_is_automatic(m);
+    out->data_only = m->data_only;
     for (size_t i = 0; i < m->n_parts; i++) {
         const Orlop__SnapPart *p = m->parts[i];
         bool anywhere = false;
