@@ -26,8 +26,11 @@ case_damaged_base() {
     for word in one two; do put $word && await_copy; done
     mapfile -t notes < <(files_containing first-version "$test_dir/$second/state/swaps")
     expect "copies of the note" 2 ${#notes[@]}
-    for note in "${notes[@]}"; do # as a faulty disk would, without a trace in the metadata
-        { touch -r "$note" time && sed -i s/first-version/wrong-version/ "$note" && touch -r time "$note"; } || fail "damage $note"
+    for note in "${notes[@]}"; do # as a faulty disk would: the periodic check never sees different metadata
+        expect_code 0 cp -p "$note" damaged
+        expect_code 0 sed -i s/first-version/wrong-version/ damaged
+        expect_code 0 touch -r "$note" damaged
+        expect_code 0 mv damaged "$note"
     done
 
     expect_code 0 o exec -T db sh -c 'echo more >>/data/note'
