@@ -34,3 +34,4 @@ if(ORLOP_TESTS)
   enable_testing()
   add_subdirectory(tests)
 endif()
+include(unity) # last, because tests read the sources of some targets

@@ -4,6 +4,7 @@ option(ORLOP_WERROR "Warnings are errors (CI)" OFF)
 option(ORLOP_FUZZ_NUMBERS "Fuzzers learn from compared numbers; no run is like another then" OFF)
 option(ORLOP_DEBUG_INFO "For debuggers, in release builds" ON)
 option(ORLOP_QUICK "A release build that is optimised less, and takes little more than half the time" OFF)
+option(ORLOP_UNITY "Compile the files of a directory in groups: faster, but it hides a missing #include" OFF)
 option(ORLOP_COVERAGE "Count executed lines, for tests/coverage; needs Clang" OFF)
 set(ORLOP_SANITIZE "" CACHE STRING "'' | address | thread")
 include(CMakeDependentOption)
@@ -22,6 +23,10 @@ endif()
 # Assertions of ours (ensure) never depend on NDEBUG.
 if(ORLOP_QUICK)
   set(CMAKE_C_FLAGS_RELEASE "-Og -pipe")
+  if(CMAKE_C_COMPILER_ID STREQUAL "GNU") # these passes take a sixth of the time of -Og
+    string(APPEND CMAKE_C_FLAGS_RELEASE " -fno-cprop-registers -fno-forward-propagate -fno-guess-branch-probability"
+      " -fno-shrink-wrap -fno-thread-jumps -fno-tree-fre")
+  endif()
 elseif(ORLOP_DEBUG_INFO)
   set(CMAKE_C_FLAGS_RELEASE "-O2 -g")
 else()
@@ -62,6 +67,10 @@ elseif(ORLOP_SANITIZE STREQUAL "")
     -ffunction-sections -fdata-sections
     $<$<CONFIG:Release>:-U_FORTIFY_SOURCE> $<$<CONFIG:Release>:-D_FORTIFY_SOURCE=3>
     $<$<CONFIG:Release>:-ftrivial-auto-var-init=zero>)
+  if(ORLOP_QUICK) # the generated code only calls libprotobuf-c, and the client mostly waits
+    set(cold $<IN_LIST:$<TARGET_PROPERTY:NAME>,orlop_pb$<SEMICOLON>orlop_cli_portable>)
+    target_compile_options(orlop_generated_options INTERFACE "$<${cold}:SHELL:-O0 -U_FORTIFY_SOURCE>")
+  endif()
   # Relocations as bitmaps: every process reads them at its start, and they are 3 KiB instead of 200.
   # The dynamic loader supports them only since glibc 2.36; static programs relocate themselves.
   set(static $<IN_LIST:$<TARGET_PROPERTY:NAME>,orlop-keeper$<SEMICOLON>orlop-guest$<SEMICOLON>orlop-vm>)
@@ -116,6 +125,10 @@ target_compile_options(orlop_options INTERFACE
   $<$<C_COMPILER_ID:GNU>:-Wduplicated-branches>
   $<$<C_COMPILER_ID:Clang,AppleClang>:-Wno-cast-qual> # GCC exempts macros of system headers: protobuf-c's __INIT
   $<$<BOOL:${ORLOP_WERROR}>:-Werror>)
+# In a unity build, a local variable would shadow the static variables of other files.
+if(ORLOP_UNITY)
+  target_compile_options(orlop_options INTERFACE -Wno-shadow)
+endif()
 # GCC's flow analysis gives false positives once sanitizers have rewritten the code, and frames have their red zones.
 if(NOT ORLOP_SANITIZE STREQUAL "")
   target_compile_options(orlop_options INTERFACE -Wno-null-dereference -Wno-frame-larger-than
