@@ -61,5 +61,9 @@ int dry_run_preview_unknown_images(struct client *c, const Orlop__DryRunRequest 
         if (*e->error) dry_run_print("Container", e->name, "Error: %s", e->error);
         if (*e->error) r = EXIT_FAILED;
     }
+    for (size_t i = 0; m && i < m->n_warnings; i++) {
+        str_make_printable(m->warnings[i], "");
+        fprintf(stderr, "orlop: warning: %s\n", m->warnings[i]);
+    }
     return r;
 }

@@ -186,46 +186,39 @@ static char *network_downtime(const struct app *app, struct arena *a) {
     return arena_strdup(a, warning.text);
 }
 
-/* What C was answered for the write of APP, with a sentence for each service that is away while it is
- * replaced, or cannot be: `up` says it before anything is stopped. False: there is none to say. */
+size_t api__list_warnings(const struct app *app, struct arena *a, char ***ret) {
+    static char *(*const of_service[])(const struct service *, struct arena *) = {
+        replaced_vm_disk, removed_container_data, switched_volume, stops_first, skipped_canary};
+    size_t most = (1 + array_len(of_service)) * map_len(&app->services) + 2, n = 0, steps = 0;
+    feature_each (f, warn_of_revision) most++;
+    char **warnings = *ret = arena_alloc(a, most * sizeof *warnings);
+    if (!warnings) return 0;
+
+    void *svc;
+    for (size_t i = 0; map_next(&app->services, &i, NULL, &svc);) {
+        if ((warnings[n] = gap_of(app->state, svc, &steps, a))) n++;
+        for (size_t k = 0; k < array_len(of_service); k++)
+            if ((warnings[n] = of_service[k](svc, a))) n++;
+    }
+    if ((warnings[n] = network_downtime(app, a))) n++;
+    if ((warnings[n] = volume_of_other_app(app, a))) n++;
+    feature_each (f, warn_of_revision)
+        if ((warnings[n] = f->warn_of_revision(app, a))) n++;
+    return n;
+}
+
+/* Sends C's stored response with the warnings, which `up` prints before anything is stopped. False: there are none. */
 static bool answer_with_warnings(const struct state *s, const char *app, const struct client *c,
                                  struct bus_stream *stream) {
     const struct app *of = state_app(s, app);
-    struct arena a;
-    void *value;
-    arena_init(&a, DESCRIBE_BUDGET_BYTES);
+    SCOPED_ARENA(a, DESCRIBE_BUDGET_BYTES);
     Orlop__AppApplyAnswer *m =
         arena_unpack(&a, &orlop__app_apply_answer__descriptor, c->answer, c->answer_len);
-    size_t of_app = 2;
-    feature_each (f, warn_of_revision) of_app++;
-    char **warnings =
-        m && of ? arena_alloc(&a, (6 * map_len(&of->services) + of_app) * sizeof *warnings) : NULL;
-    size_t n = 0, steps = 0;
-    for (size_t i = 0; warnings && m->changed && map_next(&of->services, &i, NULL, &value);) {
-        warnings[n] = gap_of(s, value, &steps, &a);
-        if (warnings[n]) n++;
-        warnings[n] = replaced_vm_disk(value, &a);
-        if (warnings[n]) n++;
-        warnings[n] = removed_container_data(value, &a);
-        if (warnings[n]) n++;
-        warnings[n] = switched_volume(value, &a);
-        if (warnings[n]) n++;
-        warnings[n] = stops_first(value, &a);
-        if (warnings[n]) n++;
-        warnings[n] = skipped_canary(value, &a);
-        if (warnings[n]) n++;
-    }
-    if (warnings && m->changed && (warnings[n] = network_downtime(of, &a))) n++;
-    if (warnings && m->changed && (warnings[n] = volume_of_other_app(of, &a))) n++;
-    feature_each (f, warn_of_revision)
-        if (warnings && m->changed && (warnings[n] = f->warn_of_revision(of, &a))) n++;
-    if (n) {
-        m->warnings = warnings;
-        m->n_warnings = n;
-        bus_respond_pb(stream, &m->base);
-    }
-    arena_fini(&a);
-    return n > 0;
+    if (!m || !m->changed || !of) return false;
+
+    m->n_warnings = api__list_warnings(of, &a, &m->warnings);
+    if (m->n_warnings) bus_respond_pb(stream, &m->base);
+    return m->n_warnings > 0;
 }
 
 void api__app_apply(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {

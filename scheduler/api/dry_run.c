@@ -19,16 +19,11 @@
 #include "scheduler/state/apply/apply.h"
 #include "scheduler/state/data/data_inventory.h"
 #include "scheduler/state/data/data_unsaved.h"
-#include "scheduler/state/data/volname.h"
 #include "scheduler/state/network/net_macvlan.h"
 #include "scheduler/state/placement/preemption.h"
 #include "scheduler/state/policy.h"
-#include "scheduler/state/release/app_history.h"
-#include "scheduler/state/release/canary.h"
-#include "scheduler/state/release/network_change.h"
 #include "scheduler/state/release/order.h"
 #include "scheduler/state/release/release.h"
-#include "scheduler/state/release/replica_rules.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/slots.h"
@@ -212,55 +207,12 @@ static int note_in_place_changes(struct dry *y, Orlop__DryRunChange *c) {
     return c->text ? 0 : -ENOMEM;
 }
 
-static int append_warning(struct dry *y, Orlop__DryRunChange *c, const char *warning) {
-    c->text = describe_printf(&y->d, "%s%s%s", c->text, *c->text ? "; " : "", warning);
-    return c->text ? 0 : -ENOMEM;
-}
-
-static int note_switched_volume(struct dry *y, Orlop__DryRunChange *c) {
-    char warning[VOLNAME_SWITCH_MAX];
-    const struct service *was = service_of(y->before, c->service);
-    const bool switches =
-        was && c->what == ORLOP__DRY_RUN_CHANGE__WHAT__RECREATED &&
-        volname_describe_switch(release_accepted_spec_of(was), y->after->spec, c->service, warning);
-    return switches ? append_warning(y, c, warning) : 0;
-}
-
-/* The first running container that moves to a replaced network gets the warning. */
-static int note_network_downtime(struct dry *y) {
-    Orlop__DryRunChange *first = NULL;
-    const char *first_key = NULL;
-    struct err warning = {0};
-    bool canary = false;
-    for (size_t i = 0; y->apply && i < y->m.n_changes; i++) {
-        Orlop__DryRunChange *c = y->m.changes[i];
-        const struct service *was = service_of(y->before, c->service);
-        const struct service *is = service_of(y->after, c->service);
-        if (c->what != ORLOP__DRY_RUN_CHANGE__WHAT__RECREATED || !was || !is) continue;
-        const char *key = network_change_since(is, release_accepted_spec_of(was));
-        if (!key || !replica_rules_of(was)->has_served(was, release_accepted_spec_of(was)))
-            continue;
-        canary |= canary_config(is) && !y->apply->skip_canary;
-        if (!first) first = c, first_key = key;
-    }
-    if (!first) return 0;
-    network_change_describe(first_key, canary, &warning);
-    return append_warning(y, first, warning.text);
-}
-
 static int add_service_changes(struct dry *y, const struct state *s, const char *name) {
     const Orlop__Service *was = definition_in(y->before, name), *is = definition_in(y->after, name);
     size_t first = y->m.n_changes;
     int r = add_replica_changes(y, s, name);
     if (r < 0 || !y->apply || !y->before) return r;
     if ((was && was->schedule) || (is && is->schedule)) return add_scheduled_job_change(y, was, is);
-    if (is && first < y->m.n_changes) r = note_switched_volume(y, y->m.changes[first]);
-    if (r < 0) return r;
-
-    struct err warning = {0};
-    if (is && first < y->m.n_changes && !y->apply->skip_canary &&
-        canary_is_bypassed(y->before->spec, app_history_at(y->after, 0), name, &warning))
-        return append_warning(y, y->m.changes[first], warning.text);
     if (!was || !is || first == y->m.n_changes || revisions_messages_equal(&was->base, &is->base))
         return 0;
     return note_in_place_changes(y, y->m.changes[first]);
@@ -313,8 +265,13 @@ static int list_changes(struct dry *y, const struct state *s) {
     for (size_t i = 0; y->before && !r && map_next(&y->before->services, &i, &name, NULL);)
         if (!y->after || y->after->removing || !spec_find(y->after->spec, name))
             r = add_service_changes(y, s, name);
-    if (!r) r = note_network_downtime(y);
     return r ? r : add_all_preempted_tasks(y, s);
+}
+
+/* Like a deployment, a dry run warns only of a new revision. */
+static void list_warnings(struct dry *y, const struct app *written) {
+    if (written && (!y->before || state_revision(written) != state_revision(y->before)))
+        y->m.n_warnings = api__list_warnings(written, &y->d.arena, &y->m.warnings);
 }
 
 /* Builds the log entry E for the request. Returns the app's name, or NULL if the request is
@@ -404,7 +361,7 @@ void api__dry_run(struct sched *s, struct bus_stream *stream, const ProtobufCMes
         bus_fail(stream, r, "%s", r == -ENOMEM ? "out of memory" : why.text);
         return;
     }
-    r = foresee(&s->state, sched_now_ms(s), &e, app, &copy, &why);
+    r = predict_write_on_copy(&s->state, sched_now_ms(s), &e, &copy, &why);
     struct dry y = {.d = {.s = &copy, .acked_idx = UINT64_MAX},
                     .apply = applies ? &apply : NULL,
                     .deletes_volumes = (request->remove && request->remove->volumes) ||
@@ -412,6 +369,8 @@ void api__dry_run(struct sched *s, struct bus_stream *stream, const ProtobufCMes
                     .before = state_app(&s->state, app),
                     .m = ORLOP__DRY_RUN_ANSWER__INIT};
     arena_init(&y.d.arena, DESCRIBE_BUDGET_BYTES);
+    if (r == 0 && applies) list_warnings(&y, state_app(&copy, app));
+    if (r == 0) r = predict_outcome(&copy, &e, app, &why);
     if (r == 0) {
         y.after = state_app(&copy, app);
         r = list_changes(&y, &s->state);

@@ -218,14 +218,18 @@ static int promote_next_canary(struct state *s, const char *app, const Orlop__Ap
     return 0;
 }
 
-int foresee(const struct state *s, int64_t now_ms, Orlop__Entry *write, const char *app,
-            struct state *copy, struct err *why) {
-    int r = copy_state(s, copy, why);
-    if (r == 0) r = predict_write(copy, now_ms, write, why);
-    if (r < 0) return r;
+int predict_write_on_copy(const struct state *s, int64_t now_ms, Orlop__Entry *write,
+                          struct state *copy, struct err *why) {
+    const int r = copy_state(s, copy, why);
+    return r < 0 ? r : predict_write(copy, now_ms, write, why);
+}
+
+int predict_outcome(struct state *copy, const Orlop__Entry *write, const char *app,
+                    struct err *why) {
+    int64_t now_ms = copy->now_ms;
     struct map apps = {0};
     size_t steps = 0;
-    r = map_set(&apps, app, &apps);
+    int r = map_set(&apps, app, &apps);
     for (int i = 0, quiet = 0; r >= 0 && i < PREDICT_ROUNDS_MAX && quiet < 3; i++) {
         r = simulate_round(copy, &apps, now_ms, &steps);
         if (r == 0 && quiet == 2 && write->what_case == ORLOP__ENTRY__WHAT_APP_APPLY)

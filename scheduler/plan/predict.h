@@ -13,10 +13,13 @@ enum {
         100000, /* tasks and services over all rounds; bounds the event loop stall */
 };
 
-/* Simulates WRITE, a client request for APP. COPY is uninitialised; call state_fini() on it even after a failure. If
- * the write would be rejected, WHY has the reason. */
-must_use int foresee(const struct state *s, int64_t now_ms, Orlop__Entry *write, const char *app,
-                     struct state *copy, struct err *why);
+/* Applies WRITE, a client request, to a copy of S. COPY is uninitialised; call state_fini() on it even after a failure.
+ * If the write would be rejected, WHY has the reason. */
+must_use int predict_write_on_copy(const struct state *s, int64_t now_ms, Orlop__Entry *write,
+                                   struct state *copy, struct err *why);
+/* Continues with that COPY until the containers of APP no longer change. */
+must_use int predict_outcome(struct state *copy, const Orlop__Entry *write, const char *app,
+                             struct err *why);
 
 /* The steps of a dry run. They modify S. */
 

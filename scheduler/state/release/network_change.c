@@ -7,7 +7,10 @@
 #include "scheduler/state/network/net.h"
 #include "scheduler/state/rules.h"
 
-const char *network_change_since(const struct service *svc, const struct spec *old) {
+const char *network_change_of(const struct service *svc) {
+    const struct spec *old = svc->update.good;
+    if (!old || svc->update.phase != ORLOP__UPDATE_PHASE__UPDATE_ROLLING) return NULL;
+
     const struct state *s = svc->app->state;
     const struct spec_service *def = spec_find(old, svc->name);
     for (size_t i = 0; def && i < def->def->n_networks; i++) {
@@ -19,11 +22,6 @@ const char *network_change_since(const struct service *svc, const struct spec *o
             return key;
     }
     return NULL;
-}
-
-const char *network_change_of(const struct service *svc) {
-    if (!svc->update.good || svc->update.phase != ORLOP__UPDATE_PHASE__UPDATE_ROLLING) return NULL;
-    return network_change_since(svc, svc->update.good);
 }
 
 void network_change_describe(const char *key, bool canary, struct err *ret) {

@@ -8,8 +8,6 @@
 
 /* The key of a network that SVC's unfinished update replaces, or NULL. */
 const char *network_change_of(const struct service *svc);
-/* The key of a network of SVC in revision OLD that the newest revision replaces, or NULL. */
-const char *network_change_since(const struct service *svc, const struct spec *old);
 /* The warning about the downtime. CANARY: a service on that network has a canary stage. */
 void network_change_describe(const char *key, bool canary, struct err *ret);
 /* Whether the old and new replicas of SVC cannot share its traffic for that reason. */

@@ -18,7 +18,7 @@ up() {
 expect_code 0 up old "sleep 1d"
 expect_code 0 orlop -p shop exec -T db sh -c 'echo kept >/data/word'
 expect_code 0 orlop snapshot create shop --name before
-dry_run=--dry-run expect_output 0 "shop-db-1 .*db now mounts volume shop_new at /data; its data stays in volume shop_old" up new "sleep 1d"
+dry_run=--dry-run expect_output 0 "warning: db now mounts volume shop_new at /data; its data stays in volume shop_old" up new "sleep 1d"
 # db joins the accepted release with its new volume, and web is rejected.
 out=$(up new 'sh -c false' 2>&1) && fail "the update of web has succeeded"
 expect_match "the warning" "db now mounts volume shop_new at /data; its data stays in volume shop_old" "$out"

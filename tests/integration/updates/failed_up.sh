@@ -104,6 +104,25 @@ case_dry_run_of_a_network_change() {
     expect_output 0 "network default is replaced: connections" orlop -p moved up --dry-run
 }
 
+case_dry_run_has_the_warnings_of_up() {
+    write() { echo "{services: {web: {$base, command: [sleep, $1], volumes: ['data:/data']}}, volumes: {data: {name: common}}}" >compose.yaml; }
+    # same_warnings PATTERN: the dry run of the app `second` warns of PATTERN, and `up` prints the same warnings.
+    same_warnings() {
+        expect_output 0 "warning: $1" orlop -p second up --dry-run
+        local predicted
+        predicted=$(grep warning: <<<"$out")
+        expect_code 0 orlop -p second up
+        expect "the warnings of up" "$predicted" "$(grep warning: <<<"$out")"
+    }
+    write 1d
+    expect_code 0 orlop -p first up
+    same_warnings "app first also uses volume common"
+    expect_code 0 orlop -p second up --dry-run
+    expect "warnings without a change in: $out" 0 "$(count warning:)"
+    write 2d
+    same_warnings "web is unavailable while it is replaced"
+}
+
 case_dry_run_of_an_unschedulable_service() {
     write() { echo "services: {web: {$base, command: [sleep, 1d], deploy: {placement: {constraints: [$1]}}}, other: {$base}}" >compose.yaml; }
     write "node.labels.zone == moon"

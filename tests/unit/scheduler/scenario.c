@@ -328,7 +328,8 @@ static void do_foresee(struct scenario *sc, const char *app) {
     uint8_t *before = NULL, *after = NULL;
     size_t n_before, n_after;
     ensure(state_encode(&sc->s, &before, &n_before) == 0);
-    if (foresee(&sc->s, sc->now_ms, &e, app, &copy, &why) == 0)
+    if (predict_write_on_copy(&sc->s, sc->now_ms, &e, &copy, &why) == 0 &&
+        predict_outcome(&copy, &e, app, &why) == 0)
         show_tasks(&copy, sc->out);
     else
         buf_printf(sc->out, "  refused: %s\n", why.text);

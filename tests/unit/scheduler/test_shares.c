@@ -211,7 +211,8 @@ static void test_a_tenants_dry_run_has_an_end(void **state) {
     e.what_case = ORLOP__ENTRY__WHAT_APP_APPLY;
     e.app_apply = &r;
     s.web.replicas = LIMIT_REPLICAS;
-    assert_int_equal(foresee(&f->state, f->state.now_ms, &e, "acme@shop", &copy, &why), -E2BIG);
+    assert_int_equal(predict_write_on_copy(&f->state, f->state.now_ms, &e, &copy, &why), 0);
+    assert_int_equal(predict_outcome(&copy, &e, "acme@shop", &why), -E2BIG);
     assert_non_null(strstr(why.text, "too large for a tenant's dry run"));
     state_fini(&copy);
 }

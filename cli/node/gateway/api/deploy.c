@@ -145,6 +145,8 @@ static void reply_deployed(struct call *c) {
         m.revision = d->before->revision;
         m.changed = !d->before->exists || deploy_would_change(d->foreseen);
         for (size_t i = 0; i < m.n_changes; i++) warn_if_start_would_fail(c, m.changes[i]);
+        for (size_t i = 0; i < d->foreseen->n_warnings; i++)
+            add_issue_at(c, "", d->foreseen->warnings[i], true);
     } else {
         m.revision = d->applied->revision;
         m.changed = d->applied->changed;

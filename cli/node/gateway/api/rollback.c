@@ -35,6 +35,8 @@ static void reply_rolled_back(struct call *c) {
         m.changes = r->predicted->changes;
         m.n_changes = r->predicted->n_changes;
         m.changed = deploy_would_change(r->predicted);
+        for (size_t i = 0; i < r->predicted->n_warnings; i++)
+            ensure(strv_add(&warnings, r->predicted->warnings[i]) == 0);
     } else {
         m.revision = r->applied->revision;
         m.changed = r->applied->changed;
