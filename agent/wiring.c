@@ -118,7 +118,6 @@ static void on_keeper_container_list(void *ctx, Orlop__SandboxEntry *const *entr
         list[k++] = keeper_entry_to_rec_entry(a, entries[i]);
     }
     log_info("keeper.listed", "sandboxes=%zu", k);
-    asession_set_keeper_lease_support(a->session, klink_extends_leases(a->klink));
     core_event(&a->core, &(struct rec_event){.kind = REC_EV_LISTED, .list = list, .n_list = k});
     mem_free(list);
     forward_logs(a);

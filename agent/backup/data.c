@@ -72,7 +72,7 @@ int backup_step_upload(struct backup_step *s) {
     struct snapstore store = snapdir_tenant_store(s->paths, q->app, s->restic.cancel, path);
     store.references = q->app;
     int r = tree_view_new(&store, q->app, parts, q->upload->n_parts, &view, &s->err);
-    store.references = NULL; /* a leader of release 0.4.0 requests an ordinary capture */
+    store.references = NULL; /* the disks of sandboxes are in ordinary snapshots */
     if (r == -ENOENT) r = tree_view_new(&store, q->app, parts, q->upload->n_parts, &view, &s->err);
     if (r == 0) r = upload_snapshot_view(s, view);
     tree_view_free(view);

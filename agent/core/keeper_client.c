@@ -70,7 +70,7 @@ struct klink {
     uint64_t next_id, losses;
     struct list requests, queue;
     size_t n_queue;
-    bool up, closing, knows_groups, extends_leases;
+    bool up, closing;
     /* The list as it comes in parts; an older request's is passed over. */
     uint64_t list_id;
     struct arena list_arena;
@@ -275,8 +275,6 @@ static int on_list(struct klink *k, struct request *q, const Orlop__SandboxList 
     request_drop(q);
     if (!newest) return 0;
     k->up = true;
-    k->knows_groups = part->knows_groups;
-    k->extends_leases = part->extends_leases;
     k->retry_ms = KLINK_RETRY_MIN_MS;
     k->ops->listed(k->ctx, k->list.v, k->list.n);
     list_reset(k);
@@ -508,14 +506,6 @@ void klink_close(struct klink *k) {
 
 uint64_t klink_losses(const struct klink *k) {
     return k->losses;
-}
-
-bool klink_knows_groups(const struct klink *k) {
-    return k->knows_groups;
-}
-
-bool klink_extends_leases(const struct klink *k) {
-    return k->extends_leases;
 }
 
 /* ---- requests ---- */

@@ -50,9 +50,7 @@ must_use int klink_new(uv_loop_t *loop, const char *socket, const struct klink_o
                        struct klink **ret);
 void klink_close(struct klink *k); /* frees K; not from one of its callbacks */
 
-bool klink_extends_leases(const struct klink *k);
-bool klink_knows_groups(const struct klink *k); /* the keeper supports per-tenant cgroups */
-uint64_t klink_losses(const struct klink *k);   /* how often `lost` was called */
+uint64_t klink_losses(const struct klink *k); /* how often `lost` was called */
 
 /* All requests can fail with -ENOTCONN (nothing was sent), -EAGAIN or -ENOMEM. */
 must_use int klink_list(struct klink *k);

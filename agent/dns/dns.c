@@ -106,8 +106,6 @@ static void take_pair(void *arg, int *udp, int *tcp) {
     struct dns_listener *l;
     if (getsockname(*udp, (struct sockaddr *) &a, &len) < 0 || a.sin_family != AF_INET) return;
     uint32_t gateway = ntohl(a.sin_addr.s_addr);
-    dns_port_enable_reuseport(*udp); /* an older release may have bound them */
-    dns_port_enable_reuseport(*tcp);
     if (!listener_at(d, gateway))
         (void) dns_listener_new(d, gateway, udp, tcp, &l); /* or bound anew */
 }

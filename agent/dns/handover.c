@@ -65,7 +65,7 @@ static int fetch_sockets_from_keeper(struct dns_handover *k,
 }
 
 /* Retries, because an address cannot be bound again while the keeper holds its socket. ENOENT means
- * an older keeper without a descriptor store. */
+ * that there is no keeper. */
 bool dns_handover_receive_sockets(struct dns_handover *k,
                                   void (*each)(void *arg, int *udp, int *tcp), void *arg) {
     int64_t end = clock_mono_ms() + KEEPER_TIMEOUT_MS;

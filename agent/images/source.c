@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* The scheduler names a source node, which is dialed for IMAGE_TAKE. IMAGE_FETCH through the scheduler is the
- * fallback if the node has no address, is not reached within SOURCE_DIAL_MS or has the wrong identity, or if the scheduler
- * is older. A stream that breaks or stalls for SOURCE_STALL_MS resumes from another node.
+ * fallback if the node has no address, is not reached within SOURCE_DIAL_MS or has the wrong identity.
+ * A stream that breaks or stalls for SOURCE_STALL_MS resumes from another node.
  * The first node is asked for the image's blobs, so that those in this node's store can be omitted.
  * The scheduler request stays open throughout, so that the scheduler can offer this node as a source. */
 #include "agent/images/source.h"
@@ -193,7 +193,7 @@ static void on_blobs_response(void *ctx, struct bus_stream *stream, const uint8_
     }
 }
 
-/* Release 0.5 refuses the request, and then sends all blobs. */
+/* If the request has failed, the node is asked for all blobs. */
 static void on_blobs_request_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
     struct source *s = ctx;
     (void) err;
@@ -294,13 +294,10 @@ static void on_source_request_closed(void *ctx, struct bus_stream *stream, const
     (void) stream;
     s->source_request = NULL;
     /* The pointer is only known to be valid while the stream is open. */
-    if (err->code != -ENOSYS) s->scheduler = NULL;
+    s->scheduler = NULL;
     if (s->answered) return;
     s->answered = true;
-    if (err->code == -ENOSYS)
-        fetch_via_scheduler(s);
-    else
-        fail_source(s, err->code, err->text);
+    fail_source(s, err->code, err->text);
 }
 
 static void request_source(struct source *s) {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Chooses the node to fetch an image from. The scheduler names one, and relays the data itself if that node is
- * unreachable or the scheduler is an older release. A broken transfer resumes from another node.
+ * unreachable. A broken transfer resumes from another node.
  * Event loop only. Owns one scheduler request and one node connection, and frees itself after source_end. */
 #ifndef ORLOP_AGENT_IMAGES_SOURCE_H
 #define ORLOP_AGENT_IMAGES_SOURCE_H

@@ -255,25 +255,14 @@ uint32_t config_count_backends(const char *text) {
     return n;
 }
 
-/* Advances *TEXT past the version. Returns 0 if the agent cannot use that version. */
-static int parse_version(const char **text) {
-    char head[32];
-    for (int version = CONFIG_VERSION_OLDEST; version <= CONFIG_VERSION; version++) {
-        snprintf(head, sizeof head, HEAD, version);
-        if (!str_starts(*text, head)) continue;
-        *text += strlen(head);
-        return version;
-    }
-    return 0;
-}
+void config_parse_ports(const char *text, uint32_t *ret_http, uint32_t *ret_https) {
+    char head[32], line[32], *second = line;
+    snprintf(head, sizeof head, HEAD, CONFIG_VERSION);
+    if (!str_starts(text, head)) return;
 
-int config_parse_version_and_ports(const char *text, uint32_t *ret_http, uint32_t *ret_https) {
-    char line[32], *second = line;
-    int version = parse_version(&text);
-    if (!version) return 0;
+    text += strlen(head);
     snprintf(line, sizeof line, "%.*s", (int) strcspn(text, "\n"), text);
     const char *first = strsep(&second, " ");
     if (second && str_to_u32(first, UINT16_MAX, ret_http) == 0)
         (void) !str_to_u32(second, UINT16_MAX, ret_https);
-    return version;
 }

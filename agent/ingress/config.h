@@ -16,14 +16,9 @@ extern const char config_script[], config_regex_script[]; /* the contents of the
 
 enum { CONFIG_LISTENERS = 4, CONFIG_FILES_MAX = 131072 };
 
-/* A release that changes the configuration or a script adds a version. Replacing HAProxy interrupts all routes, so the
- * agent keeps an older process for as long as it supports them. */
-enum {
-    CONFIG_VERSION_OLDEST = 3, /* 0.4.0 */
-    CONFIG_VERSION_REGEX = 4,  /* CORS and regular expressions */
-    CONFIG_VERSION_HEALTH = 4,
-    CONFIG_VERSION = 4,
-};
+/* Increase this when the configuration or a script changes. The agent replaces a process of another version, which briefly
+ * interrupts all routes. */
+enum { CONFIG_VERSION = 4 };
 
 struct config {
     uint32_t http_port, https_port;
@@ -34,8 +29,8 @@ struct config {
 };
 
 void config_write(const struct config *c, struct buf *out);
-/* Returns the version of configuration TEXT, and its ports. Returns 0, without ports, if it is incompatible. */
-int config_parse_version_and_ports(const char *text, uint32_t *ret_http, uint32_t *ret_https);
+/* Sets the ports of configuration TEXT. Sets none if it is malformed or has another version. */
+void config_parse_ports(const char *text, uint32_t *ret_http, uint32_t *ret_https);
 uint32_t config_count_backends(const char *text);
 
 #endif

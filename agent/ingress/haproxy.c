@@ -121,7 +121,7 @@ static void adopt_running_haproxy(struct haproxy *h) {
     h->pidfd = pidfd < 0 ? -1 : pidfd;
     h->http_port = h->https_port = 0;
     if (fd_read_file(dir, CONFIG_FILE, HAPROXY_FILE_MAX, &text, NULL) < 0) return;
-    h->version = config_parse_version_and_ports(text, &h->http_port, &h->https_port);
+    config_parse_ports(text, &h->http_port, &h->https_port);
     h->n_backends = config_count_backends(text);
 }
 
@@ -288,18 +288,17 @@ static int start_proxy(struct haproxy *h, struct err *err) {
 }
 
 int haproxy_ensure_running(struct haproxy *h, uint32_t http_port, uint32_t https_port,
-                           int min_version, uint32_t min_backends, struct err *err) {
+                           uint32_t min_backends, struct err *err) {
     if (h->leaving >= 0 && process_exits_within(h->leaving, 0)) kill_and_reap(&h->leaving);
     adopt_running_haproxy(h);
     if (h->pidfd >= 0 && h->http_port == http_port && h->https_port == https_port &&
-        h->version >= min_version && h->n_backends >= min_backends)
+        h->n_backends >= min_backends)
         return 0;
     if (h->pidfd >= 0) {
         haproxy_stop_gracefully(h);
         /* Wait for it to release its ports. */
         (void) process_exits_within(h->leaving, 10 * HAPROXY_LOOK_MS);
     }
-    h->version = CONFIG_VERSION;
     h->n_backends = min_backends;
     h->http_port = http_port;
     h->https_port = https_port;

@@ -16,7 +16,6 @@ struct haproxy {
     int pidfd;   /* -1: none is known */
     int leaving; /* pidfd of the previous, draining process, or -1 */
     uint32_t http_port, https_port;
-    int version; /* of its configuration (config.h) */
     uint32_t n_backends;
 };
 
@@ -28,7 +27,7 @@ bool haproxy_is_running(const struct haproxy *h);
 
 /* Ensures that HAProxy runs on these ports. ERR includes advice for the user. */
 must_use int haproxy_ensure_running(struct haproxy *h, uint32_t http_port, uint32_t https_port,
-                                    int min_version, uint32_t min_backends, struct err *err);
+                                    uint32_t min_backends, struct err *err);
 /* Graceful stop: HAProxy stops listening, and exits after its last connection or 30 s. */
 void haproxy_stop_gracefully(struct haproxy *h);
 /* Kills all HAProxy processes and removes RUN/routes. */

@@ -177,15 +177,6 @@ static int publish_health(struct aroutes *r) {
     return e;
 }
 
-static int required_config_version(const struct desired_routes *w) {
-    for (size_t i = 0; i < w->n_services; i++)
-        for (size_t k = 0; k < w->services[i]->n_routes; k++) {
-            const Orlop__Route *route = view_route(w->services[i]->routes[k]);
-            if (route && route_options_need_v9(route->options)) return CONFIG_VERSION_REGEX;
-        }
-    return CONFIG_VERSION_OLDEST;
-}
-
 static uint32_t required_backends(const struct desired_routes *w) {
     size_t n_routes = 0;
     for (size_t i = 0; i < OWN_ROUTES; i++) n_routes += w->own_routes[i] != NULL;
@@ -208,7 +199,7 @@ static void sync_routes(struct aroutes *r) {
         return;
     }
     if (haproxy_ensure_running(&r->haproxy, w->proxy.http_port, w->proxy.https_port,
-                               required_config_version(w), required_backends(w), &r->outcome) < 0)
+                               required_backends(w), &r->outcome) < 0)
         return;
     if (table_make(&t, w->services, w->n_services, astore_proxy_to_pb(&w->proxy, &proxy)) < 0)
         core_fatal("cannot build the route table", -ENOMEM);
@@ -253,8 +244,7 @@ static void sync_proxy(void *ctx) {
     struct aroutes *r = ctx;
     if (r->scope == SYNC_SERVERS && !sync_servers(r)) r->scope = SYNC_ALL;
     if (r->scope == SYNC_ALL) sync_routes(r);
-    if (r->serves && r->haproxy.version >= CONFIG_VERSION_HEALTH)
-        r->serves = publish_health(r) == 0;
+    if (r->serves) r->serves = publish_health(r) == 0;
 }
 
 /* --- event loop ------------------------------------------------------------------------------- */

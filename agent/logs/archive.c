@@ -116,7 +116,7 @@ static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
     buf_fini(&a->response);
     for (size_t i = 0; m && i < m->n_apps; i++) delete_logs_of_removed_app(a, m->apps[i]);
     if (m) queue_expired_log_removals(a);
-    if (!m && err->code != -ENOSYS) schedule_sweep_within(a, RETRY_MS);
+    if (!m) schedule_sweep_within(a, RETRY_MS);
 }
 
 static int query_leader_for_removed_apps(struct log_archive *a) {

@@ -390,7 +390,7 @@ static bool has_gaps(const struct request *q) {
     return q->rotated_ns || q->selection.expired_ns || q->selection.skipped_ns;
 }
 
-/* Rotation has a message of its own, which an older scheduler reports as expiry. */
+/* Rotation has a message of its own. */
 static int send_gaps(struct request *q) {
     Orlop__LogBatch batch = ORLOP__LOG_BATCH__INIT;
     batch.rotated = q->rotated_ns != 0;

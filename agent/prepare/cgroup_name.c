@@ -26,12 +26,12 @@ static void find_by_sandbox(const struct paths *p, const char *sandbox,
 
 /* The full container ID fits the keeper's record if the numbers in the sandbox name have at most 26
  * digits in total, or 13 in a tenant's group. */
-void cgroup_name_format(const char *sandbox, const Orlop__TaskSpec *task, bool groups,
+static void format_name(const char *sandbox, const Orlop__TaskSpec *task, bool in_group,
                         char buf[static CGROUP_NAME_MAX]) {
     char id[CONTAINER_ID_MAX], hash[CONTAINER_ID_MAX], tenant[TENANT_FULL_MAX];
     int room = RECORD_CGROUP_MAX - (int) sizeof "-" - (int) strlen(sandbox);
     container_id_of(*task->root ? task->root : task->task, id);
-    if (groups && tenant_of(task->app).set && !(task->spec && microvm_wanted(task->spec))) {
+    if (in_group && tenant_of(task->app).set && !(task->spec && microvm_wanted(task->spec))) {
         room -= 1 + GROUP_DIGITS;
         container_id_of(tenant_beside(task->app, "", tenant), hash);
         snprintf(buf, CGROUP_NAME_MAX, "%s-%.*s@%.*s", sandbox, room > 0 ? room : 0, id,
@@ -43,6 +43,11 @@ void cgroup_name_format(const char *sandbox, const Orlop__TaskSpec *task, bool g
     }
 }
 
+void cgroup_name_format(const char *sandbox, const Orlop__TaskSpec *task,
+                        char buf[static CGROUP_NAME_MAX]) {
+    format_name(sandbox, task, true, buf);
+}
+
 const char *cgroup_name_find_existing(const struct paths *p, const char *sandbox,
                                       const Orlop__TaskSpec *task,
                                       char buf[static CGROUP_NAME_MAX]) {
@@ -52,9 +57,9 @@ const char *cgroup_name_find_existing(const struct paths *p, const char *sandbox
         find_by_sandbox(p, sandbox, buf);
         return buf;
     }
-    cgroup_name_format(sandbox, task, false, buf);
+    format_name(sandbox, task, false, buf);
     if (tenant_of(task->app).set && !cgroup_exists(p->cgroup, buf))
-        cgroup_name_format(sandbox, task, true, buf);
+        format_name(sandbox, task, true, buf);
     return buf;
 }
 

@@ -11,8 +11,8 @@
 
 enum { CGROUP_NAME_MAX = TASK_SANDBOX_MAX };
 
-/* Builds the name of a new cgroup. GROUPS: the keeper supports tenant groups. */
-void cgroup_name_format(const char *sandbox, const Orlop__TaskSpec *task, bool groups,
+/* Builds the name of a new cgroup. */
+void cgroup_name_format(const char *sandbox, const Orlop__TaskSpec *task,
                         char buf[static CGROUP_NAME_MAX]);
 /* Returns BUF with the existing cgroup's name, or else a new name. If TASK is NULL, searches all cgroups. */
 const char *cgroup_name_find_existing(const struct paths *p, const char *sandbox,

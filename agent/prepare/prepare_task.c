@@ -228,7 +228,7 @@ static int make_cgroup(struct prepare *p, struct err *err) {
     limits.n_devices = p->n_devices;
     if (p->vm && (r = microvm_add_memory_and_limits(p->vm, &limits, err)) < 0) return r;
     char name[CGROUP_NAME_MAX];
-    cgroup_name_format(p->sandbox, p->in->task, p->in->keeper_knows_groups, name);
+    cgroup_name_format(p->sandbox, p->in->task, name);
     p->out->spec.cgroup = arena_strdup(&p->out->arena, name);
     if (!p->out->spec.cgroup) return err_set(err, -ENOMEM, "cannot name the container's cgroup");
     return cgroup_make(p->in->paths->cgroup, name, &limits, err);

@@ -42,7 +42,6 @@ struct prepare_input {
     struct tenant_id owner;
     uint64_t boot;
     uint32_t attempt;
-    bool keeper_knows_groups;
     int oom_score; /* unless the service sets one: oom_initial_score() */
     bool has_run;  /* exempts the task from the image quota */
     struct prepare_network networks[LIMIT_NETWORKS]; /* in the order of task->addresses */

@@ -61,12 +61,6 @@ void asession_rescan_host_network(struct asession *s) {
     core_queue_job(s->core, CORE_QUERIES, "", run_network_scan, on_network_scan_done, s);
 }
 
-void asession_set_keeper_lease_support(struct asession *s, bool extends_leases) {
-    if (!s || s->closing || s->survey.old_keeper == !extends_leases) return;
-    s->survey.old_keeper = !extends_leases;
-    restart_session(s, "session.keeper", "container monitor");
-}
-
 static uint64_t fingerprint_cdi_files(void) {
     struct cdi_dirs dirs;
     cdi_dirs_init(&dirs);

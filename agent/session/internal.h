@@ -49,7 +49,6 @@ struct survey {
     struct inventory_net known, found; /* owned by the loop; by the job */
     uint64_t devices;                  /* cdi_fingerprint() */
     struct node_nat endpoint;          /* the configured public endpoint */
-    bool old_keeper;                   /* it cannot extend leases */
 };
 
 struct asession {

@@ -87,7 +87,7 @@ bool session_send_hello(struct link *l) {
     Orlop__NodeNat nat;
     inv.nat = node_nat_to_pb(&l->session->survey.endpoint, &nat);
     inv.answers_probes = true;
-    inv.standby = !l->session->survey.old_keeper;
+    inv.standby = true;
     inv.microvms = (char *) (uintptr_t) core->microvms;
     inv.no_microvms = (char *) (uintptr_t) core->no_microvms;
     inv.user_namespaces = core->user_namespaces;

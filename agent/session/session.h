@@ -62,9 +62,6 @@ void asession_queue_task_status(struct asession *s, struct task *t); /* queues T
 void asession_applied(struct asession *s, uint64_t idx);
 /* Rescans the host's addresses and IP routes, and sends a new Hello if they changed. */
 void asession_rescan_host_network(struct asession *s);
-/* Sends a new Hello if the keeper's support for standbys has changed. Until the first call it is assumed, so that an
- * ordinary start needs only one session. */
-void asession_set_keeper_lease_support(struct asession *s, bool extends_leases);
 void asession_heartbeat(struct asession *s);        /* sends one immediately */
 void asession_open_due_streams(struct asession *s); /* retries a deferred Hello */
 /* Returns the connection to the leader, or NULL. */

@@ -203,7 +203,6 @@ static void prepare_fill(struct agent *a, struct prepare_job *j, const struct ta
                                    .task = spec,
                                    .boot = t->boot,
                                    .attempt = t->attempt,
-                                   .keeper_knows_groups = klink_knows_groups(a->klink),
                                    .oom_score = oom_initial_score(a->oom),
                                    .has_run = t->ran,
                                    .ret_missing = j->missing};
@@ -212,13 +211,6 @@ static void prepare_fill(struct agent *a, struct prepare_job *j, const struct ta
     if (j->in.n_networks < spec->n_addresses) {
         j->status =
             err_say(&j->err, -ENONET, "one of the container's networks is unknown to this node");
-        j->retry = true;
-    }
-    /* An older keeper would kill the container as soon as the node's lease ends. */
-    if (spec->spec->lease_extra_ms && !klink_extends_leases(a->klink)) {
-        j->status = err_say(&j->err, -EAGAIN,
-                            "`standby.max_loss` needs the upgraded container monitor, which starts "
-                            "once the exec and attach sessions on this node have ended");
         j->retry = true;
     }
 }

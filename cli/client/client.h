@@ -98,8 +98,8 @@ must_use int client_try_decode(struct client *c, uint32_t method, const Protobuf
                                const ProtobufCMessageDescriptor *desc, struct arena *a, void **ret,
                                struct err *err);
 
-/* Whether the scheduler has no such object for this client: it does not exist, its name is invalid, the client may not
- * see it, or an older scheduler lacks the method. After any other error that is unknown, and the next request may succeed. */
+/* Whether the scheduler has no such object for this client: it does not exist, its name is invalid, or the client may not
+ * see it. After any other error that is unknown, and the next request may succeed. */
 bool client_error_means_absent(int code);
 
 /* A stream whose every DATA message goes to ON_DATA until it is over; returns 0 or negative errno.

@@ -10,7 +10,6 @@
 enum {
     HOLD_MS = 30000,
     APPEAR_TIMEOUT_MS = 1000, /* short, because the container may have been removed already */
-    POLL_MS = 200,            /* for older schedulers without long polling */
     EXIT_NOT_STARTED = 125,
 };
 
@@ -31,10 +30,8 @@ int container_wait_for_change(struct client *c, const char *name, uint64_t *seen
     for (;;) {
         int r = inspect_task(c, name, *seen, HOLD_MS, a, ret, err);
         if (r < 0) return r;
-        uint64_t mark = (*ret)->mark;
-        if (mark && mark == *seen) continue;
-        if (!mark && client_wait(c, POLL_MS) == -EINTR) return -EINTR;
-        *seen = mark;
+        if ((*ret)->mark == *seen) continue;
+        *seen = (*ret)->mark;
         return 0;
     }
 }
@@ -48,7 +45,6 @@ int container_poll(struct client *c, const char *name, uint64_t *seen, struct wa
     const Orlop__TaskInfo *t = (*ret)->info;
     if (!t || !t->status) return err_say(err, -EBADMSG, "the scheduler sent no status of %s", name);
     *seen = (*ret)->mark;
-    if (!*seen && client_wait(c, POLL_MS) == -EINTR) return -EINTR;
     bool blocked = !container_has_ended(t) && !str_empty(t->blocker);
     return wait_check(w, blocked, clock_mono_ms()) == WAIT_CONTINUE ? 0 : -EDEADLK;
 }

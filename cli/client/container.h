@@ -18,11 +18,6 @@ must_use int container_wait_for_change(struct client *c, const char *name, uint6
 must_use int container_poll(struct client *c, const char *name, uint64_t *seen, struct wait *w,
                             struct arena *a, const Orlop__TaskInspectAnswer **ret, struct err *err);
 
-/* CONTAINER, or TASK from a scheduler of an older release. */
-static inline const char *container_id(const char *container, const char *task) {
-    return str_empty(container) ? task : container;
-}
-
 bool container_has_ended(const Orlop__TaskInfo *t);
 /* Shell-style exit code. If the container never ran, prints the reason and returns 125. */
 int container_exit_code(const Orlop__TaskInfo *t);

@@ -42,7 +42,7 @@ static const Orlop__AppVariables *fetch_variables(void *ctx, const char *app) {
         client_try(*f->client, ORLOP__VARIABLE_METHOD__VARIABLE_VALUES, &q, f->arena, &m, &err);
     if (r == 0) return m;
 
-    /* An older cluster has no variables, and a client that may not read them may not deploy the app either. */
+    /* A client that may not read the variables may not deploy the app either. */
     if (client_error_means_absent(r)) return NULL;
     f->failure = f->quiet ? EXIT_FAILED : cli_fail(cli_exit_of(r), "%s", err.text);
     return NULL;

@@ -3,8 +3,6 @@
 
 #include <string.h>
 
-#include "state_version.h"
-
 int client_create_token(struct client *c, const Orlop__Cluster *cluster,
                         const struct token_options *wish, char ret[static TOKEN_TEXT_MAX]) {
     struct token t;
@@ -23,14 +21,10 @@ int client_create_token(struct client *c, const Orlop__Cluster *cluster,
     q.kind = wish->kind;
     if (wish->user) q.user = (char *) (uintptr_t) wish->user;
     if (wish->app) q.deploy_app = (char *) (uintptr_t) wish->app;
-    /* An older scheduler would ignore the owner. */
-    int r = wish->user || wish->app ? client_require_feature(c, GATED_USERS) : 0;
     q.apps = wish->apps.v;
     q.n_apps = wish->apps.n;
-    if (!r && str_eq(wish->role, "developer")) r = client_require_feature(c, GATED_DEVELOPERS);
     q.build = wish->build;
-    if (!r && q.build) r = client_require_feature(c, GATED_UNPRIVILEGED_BUILDS);
-    if (!r) r = client_write(c, ORLOP__METHOD__TOKEN_CREATE, &q);
+    const int r = client_write(c, ORLOP__METHOD__TOKEN_CREATE, &q);
     if (!r && wish->kind) token_api_format(t.secret, ret);
     if (!r && !wish->kind) token_format(&t, ret);
     return r;

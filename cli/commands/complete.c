@@ -155,18 +155,13 @@ static void complete_command_arguments(void *ctx, const struct usage *u, const s
 static void complete_subcommand(void *ctx, const struct cli_command *verbs) {
     struct walk *w = ctx;
     const char *name = w->at < w->n ? w->words[w->at++] : NULL;
-    const struct cli_command *v = verbs;
-    for (; v->name; v++) {
+    for (const struct cli_command *v = verbs; v->name; v++) {
         if (!name) add_candidate(w, v->name, v->summary);
         if (!name || !str_eq(v->name, name)) continue;
         char *argv[] = {w->words[w->at - 1], NULL};
         (void) v->run(w->cli, 1, argv); /* with a reader set, it only describes its options */
         return;
     }
-    /* The table's terminating entry may have a default command, which gets all the words. */
-    if (!v->run) return;
-    w->at -= name != NULL;
-    (void) v->run(w->cli, 1, (char *[]){w->words[w->at - 1], NULL});
 }
 
 /* Completes the global options and the command name. */

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Recognizes a redirectregex that treats all paths of a host alike. It becomes a plain redirect, which 0.4.0 can serve
- * too, or the route's redirect to HTTPS. The form is a literal start of the URL, with `.`, `x?` and `(?:text)?`, and
+/* Recognizes a redirectregex that treats all paths of a host alike. It becomes a plain redirect,
+ * or the route's redirect to HTTPS. The form is a literal start of the URL, with `.`, `x?` and `(?:text)?`, and
  * then a tail that matches the rest. */
 #include <ctype.h>
 

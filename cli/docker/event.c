@@ -13,6 +13,10 @@
 
 enum { KILLED = 9, LABELS_BYTES = 4 << 10 };
 
+static const char *container_id(const Orlop__Event *e) {
+    return str_empty(e->container) ? e->task : e->container;
+}
+
 static const struct kind {
     const char *kind, *action;
     const char *then; /* a second action, unless the signal was SIGKILL */
@@ -46,8 +50,8 @@ static json_t *event(const Orlop__Event *e, const char *action) {
     create_set(more, "name", json_string(e->name));
     if (str_eq(action, "kill") && e->signal) set_number(more, "signal", e->signal);
     return need(json_pack("{s:s, s:o, s:s, s:s, s:s, s:s}", "action", action, "attributes", more,
-                          "id", container_id(e->container, e->task), "service", e->service, "time",
-                          stamp, "type", "container"));
+                          "id", container_id(e), "service", e->service, "time", stamp, "type",
+                          "container"));
 }
 
 json_t *docker_compose_events(const Orlop__Event *e) {
@@ -113,8 +117,7 @@ json_t *docker_event_actor(const Orlop__TaskInfo *t) {
     }
     create_set(more, "image", json_string(t->image));
     create_set(more, "name", json_string(t->name));
-    return need(
-        json_pack("{s:s, s:o}", "ID", container_id(t->container, t->task), "Attributes", more));
+    return need(json_pack("{s:s, s:o}", "ID", t->container, "Attributes", more));
 }
 
 json_t *docker_actor_message(const json_t *actor, const char *action, json_t *more,
@@ -143,7 +146,7 @@ json_t *docker_container_message(const Orlop__Event *e, const char *action) {
     json_t *one = event(e, action), *more = labels_of(e);
     ensure(json_object_update(more, json_object_get(one, "attributes")) == 0);
     json_decref(one);
-    return build_api_event(e, "container", action, container_id(e->container, e->task), more);
+    return build_api_event(e, "container", action, container_id(e), more);
 }
 
 static json_t *network_message(const Orlop__Event *e, const char *action, const char *name) {

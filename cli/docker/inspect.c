@@ -319,12 +319,12 @@ json_t *docker_container(const Orlop__TaskInspectAnswer *a, const struct docker_
         "{s:o, s:o, s:s}", "Ports", all_ports, "Networks", networks(t, s, around), "IPAddress",
         t->n_addresses ? str_from_ipv4(t->addresses[0]->address, quad) : ""));
     return need(json_pack(
-        "{s:s, s:o, s:o, s:s, s:o, s:s, s:i, s:o, s:o, s:o, s:o}", "Id",
-        container_id(t->container, t->task), "Created", docker_json_timestamp(docker_created_ms(t)),
-        "State", state(t, around), "Image", t->image_digest, "Name", json_sprintf("/%s", t->name),
-        "Command", t->command, "RestartCount", t->status ? (int) t->status->restarts : 0,
-        "HostConfig", docker_render_config_fields(F_HOST, t, s, around), "Mounts",
-        mounts(s, t->node, around), "Config", config_of(t, s, around), "NetworkSettings", network));
+        "{s:s, s:o, s:o, s:s, s:o, s:s, s:i, s:o, s:o, s:o, s:o}", "Id", t->container, "Created",
+        docker_json_timestamp(docker_created_ms(t)), "State", state(t, around), "Image",
+        t->image_digest, "Name", json_sprintf("/%s", t->name), "Command", t->command,
+        "RestartCount", t->status ? (int) t->status->restarts : 0, "HostConfig",
+        docker_render_config_fields(F_HOST, t, s, around), "Mounts", mounts(s, t->node, around),
+        "Config", config_of(t, s, around), "NetworkSettings", network));
 }
 
 /* --- services, volumes, networks and nodes --------------------------------------------------- */
@@ -365,8 +365,7 @@ static json_t *add_ipv6_fields(const Orlop__NetworkInfo *n, json_t *j) {
                           *c->ip_range ? c->ip_range : NULL));
     for (size_t i = 0; i < n->n_containers; i++) {
         const Orlop__NetworkContainer *in = n->containers[i];
-        json_t *one = json_object_get(json_object_get(j, "Containers"),
-                                      container_id(in->container, in->task));
+        json_t *one = json_object_get(json_object_get(j, "Containers"), in->container);
         create_set(one, "IPv6Address",
                    json_sprintf("%s%s", in->address6, c->subnet + strcspn(c->subnet, "/")));
     }
@@ -377,7 +376,7 @@ json_t *docker_network(const Orlop__NetworkInfo *n) {
     json_t *containers = need(json_object());
     const char *bits = strchr(n->subnet, '/');
     for (size_t i = 0; i < n->n_containers; i++)
-        create_set(containers, container_id(n->containers[i]->container, n->containers[i]->task),
+        create_set(containers, n->containers[i]->container,
                    json_pack("{s:s, s:o}", "Name", n->containers[i]->name, "IPv4Address",
                              json_sprintf("%s%s", n->containers[i]->address, bits ? bits : "")));
     return add_ipv6_fields(

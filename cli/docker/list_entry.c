@@ -151,7 +151,7 @@ static void write_mounts(struct dump *d, const Orlop__TaskInfo *t, const struct 
 
 void docker_write_container_list_entry(struct dump *d, const Orlop__TaskInfo *t,
                                        const struct docker_index *x) {
-    text(d, "\"Id\":\"", container_id(t->container, t->task));
+    text(d, "\"Id\":\"", t->container);
     text(d, "\",\"Names\":[\"/", t->name);
     text(d, "\"],\"Image\":\"", t->image);
     text(d, "\",\"ImageID\":\"", t->image_digest);

@@ -67,7 +67,7 @@ static void add_container_endpoint_fields(json_t *all, const Orlop__NetworkInfo 
     char id[DOCKER_ID_MAX];
     for (size_t i = 0; i < n->n_containers; i++) {
         const Orlop__NetworkContainer *in = n->containers[i];
-        json_t *one = json_object_get(all, container_id(in->container, in->task));
+        json_t *one = json_object_get(all, in->container);
         create_set(one, "EndpointID", json_string(docker_endpoint_id(in->task, n->name, id)));
         create_set(one, "MacAddress", json_string(""));
         if (!n->ipv6) create_set(one, "IPv6Address", json_string(""));

@@ -121,8 +121,8 @@ static json_t *status(const Orlop__TaskInfo *t) {
     create_set(j, "Message", json_string(state_of(s)));
     if (s->started_unix_ms)
         create_set(j, "ContainerStatus",
-                   json_pack("{s:s, s:i, s:i}", "ContainerID", container_id(t->container, t->task),
-                             "PID", container_has_ended(t) ? 0 : (int) s->pid, "ExitCode",
+                   json_pack("{s:s, s:i, s:i}", "ContainerID", t->container, "PID",
+                             container_has_ended(t) ? 0 : (int) s->pid, "ExitCode",
                              docker_exit_code(t)));
     return j;
 }

@@ -154,20 +154,10 @@ int image_filter_apply(const struct strv *texts, int64_t now_unix_ms,
     return r;
 }
 
-/* `keep` is for nodes of older releases. By itself it would not spare the images of a node that is missing from the list. */
-void image_filter_fill_prune_request(const Orlop__ImageListAnswer *all,
-                                     const Orlop__ImageListAnswer *meant, struct arena *a,
+void image_filter_fill_prune_request(const Orlop__ImageListAnswer *meant, struct arena *a,
                                      Orlop__ImagePruneRequest *q) {
     q->filtered = true;
-    q->keep = need(arena_alloc(a, (all->n_images + 1) * sizeof *q->keep));
     q->only = need(arena_alloc(a, (meant->n_images + 1) * sizeof *q->only));
-    for (size_t i = 0, k = 0; i < all->n_images; i++) {
-        const Orlop__ImageInfo *m = all->images[i];
-        bool is_selected = k < meant->n_images && meant->images[k] == m;
-        k += is_selected;
-        if (is_selected && !m->disputed)
-            q->only[q->n_only++] = m->digest;
-        else
-            q->keep[q->n_keep++] = m->digest;
-    }
+    for (size_t i = 0; i < meant->n_images; i++)
+        if (!meant->images[i]->disputed) q->only[q->n_only++] = meant->images[i]->digest;
 }

@@ -20,9 +20,8 @@ must_use int image_filter_check(const struct usage *u, const struct strv *texts,
 must_use int image_filter_apply(const struct strv *texts, int64_t now_unix_ms,
                                 Orlop__ImageListAnswer *list);
 
-/* Restricts Q to MEANT, a filtered subset of ALL in the same order. */
-void image_filter_fill_prune_request(const Orlop__ImageListAnswer *all,
-                                     const Orlop__ImageListAnswer *meant, struct arena *a,
+/* Restricts Q to the images in MEANT. */
+void image_filter_fill_prune_request(const Orlop__ImageListAnswer *meant, struct arena *a,
                                      Orlop__ImagePruneRequest *q);
 
 #endif

@@ -206,9 +206,6 @@ int image_pull_run(struct client *c, const struct image_pull *what, struct arena
         return cli_fail(exit_code_for_error(c, r), "%s: %s", what->name,
                         *err.text ? err.text : err_text(r));
     if (!p.image) return cli_fail(EXIT_FAILED, "%s: the node's response has no image", what->name);
-    if (what->all_platforms && !p.image->all_platforms)
-        return cli_fail(EXIT_FAILED, "%s: the node runs an older release and stored only %s/%s",
-                        what->name, p.image->os, p.image->arch);
     if (what->push) image_warn_missing_platforms(what->name, p.image, "pushed");
     *ret = p.image;
     *ret_fresh = !p.was_here;

@@ -13,7 +13,6 @@
 
 #include "cli/client/client.h"
 #include "cli/client/open.h"
-#include "cli/client/state_version.h"
 #include "cli/core/duration.h"
 #include "cli/core/output_style.h"
 #include "log_cursor.h"
@@ -247,11 +246,6 @@ static void on_message(struct sink *s, const uint8_t *body, size_t len) {
     struct view *l = container_of(s, struct view, sink);
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     const Orlop__LogBatch *batch = arena_unpack(&a, &orlop__log_batch__descriptor, body, len);
-    if (batch && batch->n_lines && l->rest.revision && !batch->lines[0]->revision) {
-        fprintf(stderr,
-                "orlop: warning: the scheduler is too old for --revision; showing all revisions\n");
-        l->rest.revision = 0;
-    }
     for (size_t i = 0; batch && i < batch->n_lines; i++)
         if (!l->counts || is_new(l, batch->lines[i])) take_line(l, batch->lines[i]);
     for (size_t i = 0; batch && i < batch->n_notes; i++)
@@ -356,7 +350,6 @@ int logview_run(struct cli *cli, struct logview how, const Orlop__LogsRequest *q
     struct view l = {.how = how, .rest = *q, .counts = q->follow};
     struct client *c = NULL;
     int r = client_open(cli, &c);
-    if (!r && (*q->grep || q->all_apps)) r = client_require_feature(c, GATED_LOG_SEARCH);
     if (r) {
         client_close(c);
         return r;

@@ -492,7 +492,7 @@ json_t *render_task(const Orlop__TaskInfo *t) {
         (int) s->oom, "addresses", json_addresses(t)));
     ensure(json_object_set_new(j, "exit_code",
                                s->exit_known ? json_integer(s->exit_code) : json_null()) == 0);
-    ensure(json_object_set_new(j, "id", json_string(container_id(t->container, t->task))) == 0);
+    ensure(json_object_set_new(j, "id", json_string(t->container)) == 0);
     ensure(json_object_set_new(j, "container_state", json_string(render_container_state(t))) == 0);
     ensure(json_object_set_new(j, "publishers", json_publishers(t)) == 0);
     ensure(json_object_set_new(j, "reason", json_string(s->reason)) == 0);

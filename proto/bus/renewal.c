@@ -76,9 +76,9 @@ static bool has_same_cas(const struct renewal *r, const char *cas) {
 
 /* --- responses ------------------------------------------------------------------------------- */
 
-/* The scheduler's clock dates the next certificate and validates the current one. Older releases do not send it. */
+/* The scheduler's clock dates the next certificate and validates the current one. */
 static int64_t scheduler_time_s(const Orlop__RenewAnswer *m) {
-    return (m->time_unix_ms ? m->time_unix_ms : clock_unix_ms()) / 1000;
+    return m->time_unix_ms / 1000;
 }
 
 /* A certificate is not yet valid only if both clocks agree: a scheduler far behind would sign an expired one. */
@@ -106,8 +106,7 @@ static void install_certificate(struct renewal *r, const Orlop__RenewAnswer *m) 
 }
 
 static bool needs_renewal(const struct renewal *r, const Orlop__RenewAnswer *m) {
-    /* Older releases send no role. */
-    if (!str_eq(m->role, role_name(r->info.role))) return *m->role != 0;
+    if (!str_eq(m->role, role_name(r->info.role))) return true;
     if (r->info.role == ROLE_SCHEDULER) return false;
     return is_past_half_life_or_not_yet_valid(r, m) || !str_eq(m->ca, r->info.issuer) ||
            !has_same_cas(r, m->cas);

@@ -226,12 +226,9 @@ int overlay__parse_route(const struct nlmsghdr *h, struct overlay__route *ret) {
         if (type == RTA_TABLE) (void) netlink_u32(a, &v.table);
         if (type == RTA_GATEWAY && netlink_u32(a, &v.via)) v.via = ntohl(v.via);
         if (type != RTA_METRICS) continue;
-        uint32_t locked = 0;
         netlink_nested(metric, a) {
             if (mnl_attr_get_type(metric) == RTAX_MTU) (void) netlink_u32(metric, &v.mtu);
-            if (mnl_attr_get_type(metric) == RTAX_LOCK) (void) netlink_u32(metric, &locked);
         }
-        if (!(locked >> RTAX_MTU & 1)) v.mtu = 0; /* from an older release: recreate it */
     }
     *ret = v;
     return 0;

@@ -18,7 +18,7 @@ enum probe_type {
     PROBE_ACK = 4,      /* a small response to a request that has PROBE_ACCEPTS_ACK */
 };
 
-/* The receiver may ignore this flag and send a PROBE_RESPONSE, as releases up to 0.5 do. */
+/* The receiver may ignore this flag and send a PROBE_RESPONSE. */
 enum { PROBE_ACCEPTS_ACK = 1 };
 
 struct probe_header {

@@ -44,7 +44,7 @@ good_backup() {
 }
 restores() {
     expect_code 0 orlop backup fetch --from "$number" --name fetched notes
-    expect_code 0 orlop app rollback --snapshot fetched
+    expect_code 0 orlop restore --from fetched --no-snapshot --yes
     expect "the data of backup $number" "$checksum" "$(cksum <"$file")"
     expect_code 0 orlop snapshot rm fetched
 }

@@ -83,7 +83,7 @@ ledger_rounds() {
     orlop exec -T web rm /tmp/go || fail "web does not end"
     echo "stood still, in ms: $(printf '%s\n' "${still[@]}" | sort -n | xargs)"
     for ((i = 1; i <= $1; i++)); do
-        expect_code 0 orlop app rollback --snapshot "round-$i"
+        expect_code 0 orlop restore --from "round-$i" --no-snapshot --yes
         ledger_fits "round $i" "${least[i]}"
         [ "$(ledger_acknowledged)" -le "${after[i]}" ] || fail "round $i has what was written after it"
     done

@@ -12,7 +12,6 @@ image outdated, silence ls, source logs, source ls, source webhook, sso ls, sso 
 NOT_STEPS = {
     "dev, init, join, token create, image import": "the setup of every run uses them",
     "node demote": "the failures assume that every node is a scheduler",
-    "backup restore": "it is the older form of `restore --cluster`, which is a step",
     "node add, node upgrade": "they need SSH servers and release packages",
     "build, image build": "the step `promote` builds through a source, and the result deploys like any other release",
     "pull, push, login, logout, image pull, image push": "they need a registry",

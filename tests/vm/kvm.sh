@@ -115,7 +115,7 @@ step_snapshots() {
     ok orlop snapshot create vm --memory --name m
     ok vm 1 'rm /dev/shm/x /data/x'
     skip_ahead
-    ok orlop app rollback --snapshot m
+    ok orlop restore --from m --no-snapshot --yes
     expect "resumed ($out)" 2 "$(grep -c 'resumed from saved memory' <<<"$out")"
     expect "memory and volume" "old old" "$(vm 1 'cat /dev/shm/x /data/x' | xargs)"
     expect_clock 1
@@ -186,7 +186,7 @@ step_vcpus() {
     sed -i 's/^    mem_limit: .*/&\n    cpus: 2/' compose.yaml
     ok orlop up --wait vm
     ok orlop snapshot create vm --memory --name two
-    ok orlop app rollback --snapshot two
+    ok orlop restore --from two --no-snapshot --yes
     expect_match "rollback" 'resumed from saved memory' "$out"
     expect "both vCPUs run" "2 0 1" "$(vm 1 'nproc; for mask in 1 2; do taskset $mask cut -d " " -f 39 /proc/self/stat; done' | xargs)"
 }
@@ -204,7 +204,7 @@ step_other_node() {
     [ "$from" = node1 ] && to=node2 || to=node1
     ok orlop move vm $to
     ok orlop node drain "$from" # otherwise the rollback returns there
-    ok orlop app rollback --snapshot m
+    ok orlop restore --from m --no-snapshot --yes
     expect_match "rollback" 'resumed from saved memory' "$out"
     expect "its node and memory" "$to kept" "$(node_of_vm) $(vm 1 'cat /dev/shm/x')"
 }

@@ -32,44 +32,13 @@ static const struct usage diff_usage = {
 
 /* --- history --------------------------------------------------------------------------------- */
 
-static int get_revision(struct client *c, char *app, uint64_t revision, struct arena *a,
-                        const Orlop__AppSpecAnswer **ret) {
-    Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
-    Orlop__AppSpecAnswer *response;
-    q.app = app;
-    q.revision = revision;
-    int r = client_call(c, ORLOP__METHOD__APP_SPEC, &q, a, &response);
-    if (!r) *ret = response;
-    return r;
-}
-
-/* Schedulers of release 0.3 lack APP_HISTORY, and record no times or users. */
-static int history_from_revisions(struct client *c, char *app, struct arena *a,
-                                  Orlop__AppHistory *ret) {
-    const Orlop__AppSpecAnswer *newest;
-    int r = get_revision(c, app, 0, a, &newest);
-    if (r) return r;
-    ret->revisions = need(arena_alloc(a, (newest->n_kept + 1) * sizeof(void *)));
-    for (const Orlop__AppSpecAnswer *now = newest, *before; now; now = before) {
-        size_t i = ret->n_revisions++;
-        before = NULL;
-        if (i + 1 < newest->n_kept) r = get_revision(c, app, newest->kept[i + 1], a, &before);
-        ret->revisions[i] =
-            need(revisions_summarize(before ? before->app : NULL, now->app, now->revision, a));
-    }
-    return r;
-}
-
 static int get_history(struct client *c, char *app, struct arena *a, Orlop__AppHistory *ret) {
     Orlop__AppHistoryRequest q = ORLOP__APP_HISTORY_REQUEST__INIT;
-    struct err err = {0};
     Orlop__AppHistory *response;
     q.app = app;
-    int r = client_try(c, ORLOP__HISTORY_METHOD__APP_HISTORY, &q, a, &response, &err);
-    if (r == -ENOSYS) return history_from_revisions(c, app, a, ret);
-    if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
-    *ret = *response;
-    return 0;
+    const int r = client_call(c, ORLOP__HISTORY_METHOD__APP_HISTORY, &q, a, &response);
+    if (!r) *ret = *response;
+    return r;
 }
 
 static const Orlop__RevisionImage *image_of(const Orlop__RevisionInfo *m, const char *service) {

@@ -78,15 +78,15 @@ static int remove_volume(struct client *c, const Orlop__VolumeInfo *v, struct st
     return EXIT_OK;
 }
 
-/* Ends the backups of its bind mounts, whose files stay, and its being a clone. An older scheduler lacks the method, and
- * has no such records. */
+/* Ends the backups of its bind mounts, whose files stay, and its being a clone. A client that may not list the
+ * records leaves them. */
 static int forget_records(struct client *c, const char *app, struct arena *a) {
     Orlop__DataListRequest q = ORLOP__DATA_LIST_REQUEST__INIT;
     struct err err = {0};
     const Orlop__DataList *list;
     q.app = need(arena_strdup(a, app));
     int r = client_try(c, ORLOP__DATA_METHOD__DATA_LIST, &q, a, &list, &err);
-    if (r < 0) return r == -ENOSYS || r == -EPERM ? 0 : cli_fail(cli_exit_of(r), "%s", err.text);
+    if (r < 0) return r == -EPERM ? 0 : cli_fail(cli_exit_of(r), "%s", err.text);
     for (size_t i = 0; !r && i < list->n_entries; i++) {
         Orlop__DataRemoveRequest remove = ORLOP__DATA_REMOVE_REQUEST__INIT;
         remove.name = list->entries[i]->name;

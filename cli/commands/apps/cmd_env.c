@@ -6,7 +6,6 @@
 #include <unistd.h>
 
 #include "cli/client/open.h"
-#include "cli/client/state_version.h"
 #include "cli/commands/subcommand.h"
 #include "cli/core/project.h"
 #include "cli/output/prompt.h"
@@ -105,7 +104,6 @@ static int write_change(struct cli *cli, const struct usage *usage, Orlop__Varia
     if (variables_check_change(q, &why) < 0) return args_error(usage, "%s", why.text);
 
     int r = client_open(cli, &c);
-    if (!r) r = client_require_feature(c, GATED_VARIABLES);
     if (!r) r = find_source(c, q->app, &a, &source);
     if (!r && deploys) r = check_can_deploy(q->app, source);
     if (!r) r = client_write(c, ORLOP__VARIABLE_METHOD__VARIABLE_CHANGE, q);
@@ -132,7 +130,6 @@ static int write_change_for_previews(struct cli *cli, const struct usage *usage,
     if (variables_check_change(&q, &why) < 0) return args_error(usage, "%s", why.text);
 
     int r = client_open(cli, &c);
-    if (!r) r = client_require_feature(c, GATED_PREVIEWS);
     if (!r) r = client_write(c, ORLOP__VARIABLE_METHOD__VARIABLE_CHANGE, &q);
     if (!r) render_message("Saved for the next deployment of each preview of %s.", app);
     return r;

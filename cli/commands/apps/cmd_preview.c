@@ -4,7 +4,6 @@
 #include <unistd.h>
 
 #include "cli/client/open.h"
-#include "cli/client/state_version.h"
 #include "cli/commands/subcommand.h"
 #include "cli/core/project.h"
 #include "cli/output/render.h"
@@ -44,11 +43,6 @@ static const struct usage rm_usage = {.line = "preview rm [OPTIONS] NAME...",
                                       .examples = "orlop -p shop preview rm new-cart",
                                       .min = 1,
                                       .max = -1};
-
-static int connect_for_previews(struct cli *cli, struct client **ret) {
-    const int r = client_open(cli, ret);
-    return r ? r : client_require_feature(*ret, GATED_PREVIEWS);
-}
 
 /* --- waiting --------------------------------------------------------------------------------- */
 
@@ -122,7 +116,7 @@ static int preview_enable(struct cli *cli, int argc, char **argv) {
     m.pull_requests = pull_requests;
     q.app = args.operands[0];
     q.settings = &m;
-    r = connect_for_previews(cli, &c);
+    r = client_open(cli, &c);
     if (!r) r = client_write(c, ORLOP__PREVIEW_METHOD__PREVIEW_CONFIGURE, &q);
     if (!r)
         render_message("Previews of %s are enabled. Point *.%s at your proxies.", q.app, m.domain);
@@ -138,7 +132,7 @@ static int preview_disable(struct cli *cli, int argc, char **argv) {
     if (r) return args_exit(r);
 
     q.app = args.operands[0];
-    r = connect_for_previews(cli, &c);
+    r = client_open(cli, &c);
     if (!r) r = client_write(c, ORLOP__PREVIEW_METHOD__PREVIEW_CONFIGURE, &q);
     if (!r) render_message("Previews of %s are disabled. Existing ones are being removed.", q.app);
     return r;
@@ -161,7 +155,7 @@ static int open_and_wait(struct cli *cli, Orlop__PreviewRequest *q, uint32_t tim
     auto_client struct client *c = NULL;
     const Orlop__Preview *m;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    int r = connect_for_previews(cli, &c);
+    int r = client_open(cli, &c);
     if (!r) r = wait_while(c, q, PREVIEW_REMOVING, timeout_s);
     if (!r) r = client_write(c, ORLOP__PREVIEW_METHOD__PREVIEW_OPEN, q);
     if (!r) r = find_preview(c, q, &a, &m);
@@ -268,7 +262,7 @@ static int preview_rm(struct cli *cli, int argc, char **argv) {
     int result = args_parse(cli, &rm_usage, opts, true, argc, argv, &args);
     if (result) return args_exit(result);
     result = project_app(cli, false, &original);
-    if (!result) result = connect_for_previews(cli, &c);
+    if (!result) result = client_open(cli, &c);
     if (result) return result;
 
     for (int i = 0; i < args.n && result != EXIT_INTERRUPTED; i++) {

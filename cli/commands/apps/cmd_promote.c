@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "cli/client/dry_run.h"
-#include "cli/client/state_version.h"
+#include "cli/client/open.h"
 #include "cli/core/args.h"
 #include "cli/output/prompt.h"
 #include "cli/output/render.h"
@@ -117,8 +117,7 @@ int cmd_promote(struct cli *cli, int argc, char **argv) {
     q.app = args.operands[1];
     q.approve = approve;
 
-    r = source_open_client(cli, &c);
-    if (!r) r = client_require_feature(c, GATED_PROMOTION);
+    r = client_open(cli, &c);
     if (!r) r = show_plan(c, &q);
     if (r || cli->dry_run) return r;
 

@@ -5,7 +5,6 @@
 
 #include "cli/client/dashboard.h"
 #include "cli/client/open.h"
-#include "cli/client/state_version.h"
 #include "cli/commands/subcommand.h"
 #include "cli/core/duration.h"
 #include "cli/core/local_node.h"
@@ -53,11 +52,6 @@ static const struct usage rm_usage = {
     .min = 1,
     .max = -1};
 
-int source_open_client(struct cli *cli, struct client **ret) {
-    const int r = client_open(cli, ret);
-    return r ? r : client_require_feature(*ret, GATED_SOURCES);
-}
-
 /* --- sync, logs ------------------------------------------------------------------------------ */
 
 static int report_failure(Orlop__SourceInfo *m) {
@@ -100,7 +94,6 @@ static void print_next_steps(const char *app, const Orlop__SourceRun *run, bool 
                        app, app);
 }
 
-/* An older scheduler gives only the first reason, as the detail. */
 static int report_rejection(Orlop__SourceInfo *m) {
     const Orlop__SourceRun *run = m->last;
     bool needs_login = strstr(m->detail, SOURCE_NEEDS_LOGIN);
@@ -217,7 +210,7 @@ static int source_sync(struct cli *cli, int argc, char **argv) {
     if (r) return args_exit(r);
     q.app = args.operands[0];
     q.redeploy = redeploy;
-    r = source_open_client(cli, &c);
+    r = client_open(cli, &c);
     if (r) return r;
     return wait ? sync_and_wait(c, &q) : source_sync_and_report(c, &q);
 }
@@ -251,7 +244,7 @@ static int source_logs(struct cli *cli, int argc, char **argv) {
     int r = args_parse(cli, &logs_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     q.app = args.operands[0];
-    r = source_open_client(cli, &c);
+    r = client_open(cli, &c);
     if (!r) r = client_call(c, ORLOP__SOURCE_METHOD__SOURCE_LOGS, &q, &a, &all);
     if (r) return r;
     for (size_t i = 0; i < all->n_runs; i++) {
@@ -295,7 +288,7 @@ static int source_webhook(struct cli *cli, int argc, char **argv) {
     int r = args_parse(cli, &webhook_usage, NULL, false, argc, argv, &args);
     if (r) return args_exit(r);
     q.app = args.operands[0];
-    r = source_open_client(cli, &c);
+    r = client_open(cli, &c);
     if (!r) r = client_call(c, ORLOP__SOURCE_METHOD__SOURCE_KEY, &q, &a, &response);
     return r ? r : print_webhook(cli, c, q.app, response);
 }

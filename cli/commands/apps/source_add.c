@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "cli/client/state_version.h"
+#include "cli/client/open.h"
 #include "cli/core/args.h"
 #include "cli/core/quantity.h"
 #include "cli/core/ssh_files.h"
@@ -138,8 +138,7 @@ static int store_variables(struct client *c, const Orlop__SourceAddRequest *add,
     const Orlop__SourceList *old;
     const Orlop__AppVariables *stored;
     list.app = read.app = change->app = add->settings->app;
-    int r = client_require_feature(c, GATED_VARIABLES);
-    if (!r) r = client_call(c, ORLOP__SOURCE_METHOD__SOURCE_LIST, &list, &a, &old);
+    int r = client_call(c, ORLOP__SOURCE_METHOD__SOURCE_LIST, &list, &a, &old);
     if (r) return r;
     if (old->n_sources && !add->replace) return 0; /* the scheduler will refuse the source */
 
@@ -185,13 +184,7 @@ static int add_source_and_sync(struct cli *cli, Orlop__SourceAddRequest *q, bool
         return args_error(&usage, "%s", why.text);
     const struct strv *env_files = &cli->project.env_files;
     int r = env_files->n ? env_import_files(env_files, &a, &variables) : 0;
-    if (!r) r = source_open_client(cli, &c);
-    if (!r && *q->settings->sops_values) r = client_require_feature(c, GATED_SOPS_SETTINGS);
-    if (!r && source_reports_statuses(q->settings))
-        r = client_require_feature(c, GATED_COMMIT_STATUS);
-    if (!r && q->settings->image_wait_seconds) r = client_require_feature(c, GATED_IMAGE_WAIT);
-    if (!r && q->settings->promote_only) r = client_require_feature(c, GATED_PROMOTION);
-    if (!r && q->settings->build) r = client_require_feature(c, GATED_UNPRIVILEGED_BUILDS);
+    if (!r) r = client_open(cli, &c);
     if (!r && variables.n_set) r = store_variables(c, q, &variables, &is_outdated);
     if (!r) r = client_write(c, ORLOP__SOURCE_METHOD__SOURCE_ADD, q);
     if (r) return r;

@@ -9,8 +9,6 @@
 int source_add(struct cli *cli, int argc, char **argv);
 int source_key(struct cli *cli, int argc, char **argv);
 
-/* Also checks that the cluster supports sources. */
-must_use int source_open_client(struct cli *cli, struct client **ret);
 /* Has the source polled, and prints the result. */
 must_use int source_sync_and_report(struct client *c, const Orlop__SourceSyncRequest *q);
 /* Prints M, the response to such a request. */

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "cli/client/node_programs.h"
-#include "cli/client/state_version.h"
+#include "cli/client/open.h"
 #include "cli/core/args.h"
 #include "cli/output/render.h"
 #include "proto/base/mem.h"
@@ -23,8 +23,7 @@ static int change_key(struct client *c, char *app, const char *action) {
     Orlop__SourceKeyChangeRequest q = ORLOP__SOURCE_KEY_CHANGE_REQUEST__INIT;
     q.app = app;
     q.action = (char *) (uintptr_t) action;
-    const int r = client_require_feature(c, GATED_SOPS_SETTINGS);
-    return r ? r : client_write(c, ORLOP__SOURCE_METHOD__SOURCE_KEY_CHANGE, &q);
+    return client_write(c, ORLOP__SOURCE_METHOD__SOURCE_KEY_CHANGE, &q);
 }
 
 static int print_key(struct client *c, char *app) {
@@ -61,8 +60,7 @@ int source_key(struct cli *cli, int argc, char **argv) {
 
     auto_free char *owner =
         need(mem_printf("%s%s", args.operands[0], previews ? PREVIEW_ALL_SUFFIX : ""));
-    r = source_open_client(cli, &c);
-    if (!r && previews) r = client_require_feature(c, GATED_PREVIEWS);
+    r = client_open(cli, &c);
     if (!r && (rotate || retire)) r = change_key(c, owner, rotate ? "rotate" : "retire");
     return r ? r : print_key(c, owner);
 }

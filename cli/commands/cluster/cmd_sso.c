@@ -3,7 +3,6 @@
 #include <stdio.h>
 
 #include "cli/client/open.h"
-#include "cli/client/state_version.h"
 #include "cli/commands/subcommand.h"
 #include "cli/core/duration.h"
 #include "cli/output/prompt.h"
@@ -43,7 +42,6 @@ static const struct usage disable_usage = {
 static int send_change(struct cli *cli, Orlop__SsoChangeRequest *q) {
     auto_client struct client *c = NULL;
     int r = client_open(cli, &c);
-    if (!r) r = client_require_feature(c, GATED_DEVELOPERS);
     return r ? r : client_write(c, ORLOP__SSO_METHOD__SSO_CHANGE, q);
 }
 

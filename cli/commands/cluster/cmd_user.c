@@ -2,7 +2,6 @@
 #include <stdio.h>
 
 #include "cli/client/open.h"
-#include "cli/client/state_version.h"
 #include "cli/commands/subcommand.h"
 #include "cli/core/duration.h"
 #include "cli/output/render.h"
@@ -111,7 +110,6 @@ static int user_revoke(struct cli *cli, int argc, char **argv) {
     q.name = args.operands[0];
     r = args_format(&revoke_usage, format, &json);
     if (!r) r = client_open(cli, &c);
-    if (!r) r = client_require_feature(c, GATED_USERS);
     if (!r) r = client_call_write(c, ORLOP__TEAM_METHOD__USER_REVOKE, &q, &a, &response);
     if (r) return r;
     if (json) return render_json(render_json_of(&response->base));

@@ -195,7 +195,6 @@ int node_drain(struct cli *cli, int argc, char **argv) {
     const struct opt opts[] = {{'d', "detach", NULL, OPT_FLAG, &d.detach, "do not wait"},
                                {0, "wait-timeout", "TIME", OPT_SECONDS, &d.timeout_s,
                                 "maximum time to wait (default 10m)"},
-                               {'t', "timeout", "TIME", OPT_SECONDS, &d.timeout_s, NULL},
                                {0}};
     int r = each_run(cli, &drain_usage, opts, drain_one, &d, argc, argv);
     strv_fini(&d.said);

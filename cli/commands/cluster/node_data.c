@@ -53,7 +53,6 @@ int node_data_report(struct client *c, char *node, bool advise, bool *ret_any) {
     const Orlop__DataList *list = NULL;
     q.node = data.node = node;
     int r = client_call(c, ORLOP__METHOD__NODE_INSPECT, &q, &a, &info);
-    /* An older scheduler lacks DATA_LIST, and reports this data in the node's `only_copies`. */
     if (!r) r = client_lookup(c, ORLOP__DATA_METHOD__DATA_LIST, &data, &a, &list);
     /* ADVISE is false for `node rm --force`, which keeps the standby copies, so they do not count as lost data. */
     bool copied = report_standbys(list, node) && advise;

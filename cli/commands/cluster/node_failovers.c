@@ -1,21 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node_failovers.h"
 
-#include <errno.h>
-
 #include "cli/operations/up/swap_follow.h"
 #include "problems.pb-c.h"
 
 int node_failovers_list_expected(struct client *c, const char *node, struct arena *a,
                                  struct node_failovers *ret) {
     Orlop__ClusterStatusRequest q = ORLOP__CLUSTER_STATUS_REQUEST__INIT;
-    struct err err = {0};
     const Orlop__ClusterStatus *st;
     *ret = (struct node_failovers){0};
-    int r = client_try(c, ORLOP__PROBLEMS_METHOD__CLUSTER_STATUS, &q, a, &st, &err);
-    /* A scheduler that lacks the method has no standbys. */
-    if (r == -ENOSYS || r == -EPERM) return 0;
-    if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
+    const int r = client_call(c, ORLOP__PROBLEMS_METHOD__CLUSTER_STATUS, &q, a, &st);
+    if (r) return r;
     ret->standbys = st->standbys;
     for (size_t i = 0; i < st->n_standbys; i++)
         if (str_eq(st->standbys[i]->primary, node)) ret->standbys[ret->n++] = st->standbys[i];

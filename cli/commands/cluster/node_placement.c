@@ -48,10 +48,9 @@ static int show_placement_policy(struct client *c, bool json, struct arena *a) {
     Orlop__NodeListAnswer *answer;
     int r = client_call(c, ORLOP__METHOD__NODE_LIST, &q, a, &answer);
     if (r) return r;
-    /* Older schedulers omit this, and always spread. */
     const Orlop__Placing *p = answer->placing;
-    const char *strategy = p && p->strategy == ORLOP__PLACING__STRATEGY__PACK ? "pack" : "spread";
-    int cpu = p ? (int) p->cpu_percent : 100, memory = p ? (int) p->memory_percent : 100;
+    const char *strategy = p->strategy == ORLOP__PLACING__STRATEGY__PACK ? "pack" : "spread";
+    const int cpu = (int) p->cpu_percent, memory = (int) p->memory_percent;
     if (json)
         return render_json(need(json_pack("{s:s, s:i, s:i}", "strategy", strategy, "cpu_percent",
                                           cpu, "memory_percent", memory)));

@@ -141,7 +141,6 @@ int node_upgrade(struct cli *cli, int argc, char **argv) {
                                 "directory with the release's files (default: the current one)"},
                                {0, "public-key", "FILE", OPT_TEXT, &u.release.public_key,
                                 "require the release to be signed with this SSH key"},
-                               {'t', "timeout", "TIME", OPT_SECONDS, &u.timeout_s, NULL},
                                {0, "wait-timeout", "TIME", OPT_SECONDS, &u.timeout_s,
                                 "maximum time for each node to become ready (default 2m)"},
                                {0}};

@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "cli/client/container.h"
-#include "cli/client/state_version.h"
 #include "cli/core/args.h"
 #include "cli/operations/run/oneoff_prepare.h"
 #include "cli/output/console.h"
@@ -43,8 +42,7 @@ static int create_oneoff_container(struct run *x, char **ret_name) {
     Orlop__AppRunRequest q = ORLOP__APP_RUN_REQUEST__INIT;
     q.app = x->app;
     q.service = x->created = oneoff_convert_service(&x->what, x->app, &x->arena, ret_name);
-    int r = client_check_app_supported(x->client, x->app);
-    return r ? r : client_write(x->client, ORLOP__METHOD__APP_RUN, &q);
+    return client_write(x->client, ORLOP__METHOD__APP_RUN, &q);
 }
 
 /* Whether the one-off service still exists, so that its container may yet appear. */
@@ -174,7 +172,7 @@ static int wait_until_started_and_print_id(struct run *x, const char *name) {
     int r = wait_for_container_state(x, name, ORLOP__TASK_STATE__RUNNING, &seen, &t);
     if (r) return r;
     if (t && !t->status->attempt) return container_exit_code(t);
-    puts(t ? container_id(t->container, t->task) : name);
+    puts(t ? t->container : name);
     return EXIT_OK;
 }
 

@@ -21,7 +21,6 @@
 #include "proto/base/mem.h"
 #include "proto/codec/arena.h"
 #include "proto/model/revision.h"
-#include "restore.h"
 
 static const struct usage rollback_usage = {
     .line = "app rollback [OPTIONS] [APP] [SERVICE...]",
@@ -30,12 +29,16 @@ static const struct usage rollback_usage = {
                "did not fail, was not rolled back, and differs in more than replica counts.\n"
                "With SERVICEs, roll back only those. No other service moves to other volumes.\n"
                "Secrets and variables go back too, unless --code-only is given.\n"
-               "Volume data is unchanged unless --snapshot or --backup is given;\n"
-               "those are older forms of 'orlop restore', and do not keep the replaced data.",
+               "Volume data is unchanged; 'orlop restore' brings back data.",
     .examples = "orlop app rollback shop --code-only\n"
                 "orlop app rollback shop api --to 3",
     .max = -1,
     .dry_run = true};
+
+struct rollback_options {
+    uint32_t to, timeout_s;
+    bool code_only, dry_run, detach;
+};
 
 int app_is_current_service(struct cli *cli, struct client *c, const char *service, struct arena *a,
                            bool *ret) {
@@ -106,7 +109,7 @@ static int await_rollout(struct client *c, const struct rollback_client *x, uint
 }
 
 static int roll_back(struct client *c, const Orlop__AppRollbackRequest *request,
-                     const struct restore_app *how, struct arena *a) {
+                     const struct rollback_options *how, struct arena *a) {
     struct rollback_client x = {.request = *request, .arena = a};
     int r = fetch_plan(c, &x);
     if (r) return r;
@@ -132,8 +135,8 @@ static int roll_back(struct client *c, const Orlop__AppRollbackRequest *request,
     return how->detach ? 0 : await_rollout(c, &x, done->revision, how->timeout_s);
 }
 
-static int to_revision(struct cli *cli, const struct args *args, uint32_t to, bool code_only,
-                       const struct restore_app *how) {
+static int to_revision(struct cli *cli, const struct args *args,
+                       const struct rollback_options *how) {
     auto_free char *project = NULL;
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
@@ -148,33 +151,19 @@ static int to_revision(struct cli *cli, const struct args *args, uint32_t to, bo
     q.app = names_app ? args->operands[0] : project;
     q.services = names_app ? args->operands + 1 : args->operands;
     q.n_services = (size_t) args->n - names_app;
-    q.to = to;
-    q.code_only = code_only;
+    q.to = how->to;
+    q.code_only = how->code_only;
     return roll_back(c, &q, how, &a);
 }
 
 int app_rollback(struct cli *cli, int argc, char **argv) {
-    struct restore_app how = {0};
-    uint32_t to = 0;
-    bool code_only = false;
+    struct rollback_options how = {0};
     auto_args struct args args = {0};
     const struct opt opts[] = {
-        {0, "to", "REVISION", OPT_NUMBER, &to,
+        {0, "to", "REVISION", OPT_NUMBER, &how.to,
          "revision to roll back to; 0 means the previous release"},
-        {0, "code-only", NULL, OPT_FLAG, &code_only,
+        {0, "code-only", NULL, OPT_FLAG, &how.code_only,
          "keep the current secrets, variables, settings and databases"},
-        {0, "snapshot", "SNAPSHOT", OPT_TEXT, &how.snapshot,
-         "restore this snapshot's revision and data, replacing the current data"},
-        {0, "backup", "NUMBER", OPT_TEXT, &how.backup,
-         "the same from a cluster backup, or from the 'latest'"},
-        {0, "path", "PATH", OPT_TEXT, &how.path, "restore only this file or directory of SERVICE"},
-        {0, "binds", NULL, OPT_FLAG, &how.binds, "also overwrite bind-mounted host paths"},
-        {0, "undo", NULL, OPT_FLAG, &how.undo,
-         "if the restored app failed to start: bring back the previous data"},
-        {0, "accept", NULL, OPT_FLAG, &how.accept,
-         "if the restored app failed to start: delete the previous data"},
-        {'y', "yes", NULL, OPT_FLAG, &how.yes,
-         "do not ask before restoring an unreachable node's data"},
         {'d', "detach", NULL, OPT_FLAG, &how.detach, "return once the change is stored"},
         {0, "wait-timeout", "TIME", OPT_SECONDS, &how.timeout_s, "maximum time to wait"},
         {0},
@@ -182,23 +171,5 @@ int app_rollback(struct cli *cli, int argc, char **argv) {
     int r = args_parse(cli, &rollback_usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
     how.dry_run = cli->dry_run;
-    int sources = (how.snapshot != NULL) + (how.backup != NULL),
-        with_files = sources + how.undo + how.accept;
-    if (!sources && (how.path || how.binds))
-        return args_error(&rollback_usage, "--path and --binds need --snapshot or --backup");
-    if (how.dry_run && (how.undo || how.accept))
-        return args_error(&rollback_usage, "--undo and --accept have no --dry-run");
-    if (!with_files) return to_revision(cli, &args, to, code_only, &how);
-    if (code_only) return args_error(&rollback_usage, "--code-only cannot restore data");
-    if (with_files > 1 || to)
-        return args_error(&rollback_usage,
-                          "--to, --snapshot, --backup, --undo and --accept are mutually exclusive");
-    if (!sources && args.n > 1)
-        return args_error(&rollback_usage, "--undo and --accept apply to the whole app");
-    if ((how.snapshot && !*how.snapshot) || (how.path && !*how.path) ||
-        (args.n && !*args.operands[0]))
-        return args_error(&rollback_usage, "a name must not be empty");
-    auto_client struct client *c = NULL;
-    r = client_open(cli, &c);
-    return r ? r : restore_app(cli, c, &rollback_usage, &args, &how);
+    return to_revision(cli, &args, &how);
 }

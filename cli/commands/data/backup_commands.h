@@ -6,6 +6,5 @@
 #include "cli/core/cli.h"
 
 int backup_state(struct cli *cli, int argc, char **argv);
-int backup_restore(struct cli *cli, int argc, char **argv);
 
 #endif

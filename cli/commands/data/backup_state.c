@@ -15,13 +15,13 @@
 #include "proto/identity/age.h"
 
 static const struct usage usage = {
-    .line = "backup state [OPTIONS] [FILE]",
+    .line = "backup state [OPTIONS] FILE",
     .summary = "Save the cluster state to FILE (- for stdout): apps and their revisions,\n"
                "secrets, networks, nodes, tenants and the CA key. Images and volume data are not\n"
                "included. The file is unencrypted by default, and anyone who can read it can\n"
-               "become an administrator. 'orlop backup FILE' does the same, so without FILE\n"
-               "the file is named 'state'.",
+               "become an administrator.",
     .examples = "orlop backup state --encrypt state.backup",
+    .min = 1,
     .max = 1};
 
 struct output {
@@ -117,9 +117,7 @@ int backup_state(struct cli *cli, int argc, char **argv) {
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     r = read_encryption_keys(&choice, &who, &passphrase);
-    if (!r)
-        r = backup(cli, args.n ? args.operands[0] : "state",
-                   who.passphrase || who.n_keys ? &who : NULL);
+    if (!r) r = backup(cli, args.operands[0], who.passphrase || who.n_keys ? &who : NULL);
     strv_fini(&choice.keys);
     return r;
 }

@@ -356,14 +356,8 @@ static const struct cli_command backup_verbs[] = {
     {"disable", "stop making backups", backup_disable},
     {"state", "save only the cluster state to a file", backup_state},
     {"fetch", "download one app's data into a snapshot", backup_fetch_command},
-    {"restore", "the older form of 'orlop restore --cluster'", backup_restore},
-    {.run = backup_state}};
+    {0}};
 
-/* `orlop backup FILE` is older than the subcommands, and means `orlop backup state FILE`. */
 int cmd_backup(struct cli *cli, int argc, char **argv) {
-    bool is_group = argc < 2 || str_eq(argv[1], "--help") || str_eq(argv[1], "-h");
-    for (const struct cli_command *v = backup_verbs; !is_group && v->name; v++)
-        is_group = str_eq(v->name, argv[1]);
-    return is_group || cli->reader ? cli_group(cli, argc, argv, backup_verbs)
-                                   : backup_state(cli, argc, argv);
+    return cli_group(cli, argc, argv, backup_verbs);
 }

@@ -2,7 +2,6 @@
 #include <stdio.h>
 
 #include "cli/client/open.h"
-#include "cli/client/state_version.h"
 #include "cli/commands/subcommand.h"
 #include "cli/core/args.h"
 #include "cli/operations/up/swap_follow.h"
@@ -89,7 +88,6 @@ int cmd_clone(struct cli *cli, int argc, char **argv) {
     if (node) q.node = node;
     auto_client struct client *c = NULL;
     r = client_open(cli, &c);
-    if (!r && q.n_services) r = client_require_feature(c, GATED_CLONE_SERVICES);
     if (r) return r;
     r = begin_clone(c, q, backup);
     if (!r)

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cli/client/open.h"
-#include "cli/client/state_version.h"
 #include "cli/core/args.h"
 #include "cli/core/duration.h"
 #include "cli/core/project.h"
@@ -154,7 +153,6 @@ int cmd_failover(struct cli *cli, int argc, char **argv) {
     if (slash && cli->project.name && !str_eq(cli->project.name, app))
         return args_error(&failover_usage, "-p names another app than the operand");
     if (!r) r = client_open(cli, &c);
-    if (!r) r = client_require_feature(c, GATED_STANDBY);
     if (r) return r;
     struct failover f = {.client = c, .request = ORLOP__FAILOVER_REQUEST__INIT};
     f.request.app = app;

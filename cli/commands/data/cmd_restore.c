@@ -175,7 +175,7 @@ static int run_for_cluster(struct cli *cli, const struct args *args, struct rest
     return restore_cluster(cli, &restore_usage, args->operands[0], &o->cluster);
 }
 
-/* `orlop restore FILE` does not prompt, as up to release 0.4.0, where it was the only form. */
+/* `orlop restore FILE` does not prompt. */
 static int restore_from_state_file_operand(struct cli *cli, const struct args *args,
                                            struct restore_options *o) {
     struct stat st;
@@ -207,7 +207,7 @@ static int run_restore(struct cli *cli, const struct args *args, struct restore_
 }
 
 int cmd_restore(struct cli *cli, int argc, char **argv) {
-    struct restore_options o = {.app = {.binds = true, .keep = true, .confirm = true}};
+    struct restore_options o = {.app = {.binds = true, .keep = true}};
     const struct opt opts[] = {
         {0, "from", "SOURCE", OPT_TEXT, &o.from, "a snapshot, a backup number, 'latest' or a file"},
         {0, "backup", "NUMBER", OPT_TEXT, &o.backup, NULL},

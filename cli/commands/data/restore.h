@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The kinds of `orlop restore`. Its older forms, `app rollback` and `backup restore`, call the same functions. They
- * print their errors, and return an exit code. */
+/* The kinds of `orlop restore`. The functions print their errors, and return an exit code. */
 #ifndef ORLOP_CLI_COMMANDS_DATA_RESTORE_H
 #define ORLOP_CLI_COMMANDS_DATA_RESTORE_H
 
@@ -15,8 +14,7 @@ struct restore_app {
     char *node;                     /* for a backup; may be NULL, like the next */
     char *path;
     bool binds, dry_run, undo, accept, detach, yes;
-    bool keep;    /* save the replaced data as a snapshot */
-    bool confirm; /* ask on a terminal even if the plan has no warning */
+    bool keep; /* save the replaced data as a snapshot */
     uint32_t timeout_s;
 };
 

@@ -103,16 +103,15 @@ static bool needs_confirmation(const struct restore_app *how, const Orlop__SnapR
     if (how->dry_run || how->yes) return false;
     /* Without a terminal, the prompt fails and names --yes. */
     if (how->keep && !plan->replaces_nothing && (!*plan->keep_as || *plan->keep_risk)) return true;
-    return (how->confirm || plan->n_warnings) && isatty(STDIN_FILENO);
+    return isatty(STDIN_FILENO);
 }
 
 static void print_whether_old_data_is_kept(FILE *out, const struct app_restore *x,
                                            const Orlop__SnapRollbackPlan *plan) {
     const char *app = x->request.app;
-    if (plan->replaces_nothing || !x->how->confirm) return;
+    if (plan->replaces_nothing) return;
     if (!x->how->keep || !*plan->keep_as)
-        fprintf(out, "%s: warning: the current data will not be kept%s\n", app,
-                x->how->keep ? ", because a scheduler runs an older release" : "");
+        fprintf(out, "%s: warning: the current data will not be kept\n", app);
     else if (*plan->keep_risk)
         fprintf(out, "%s: warning: the current data will not be kept unless it fits: %s\n", app,
                 render_printable(plan->keep_risk));
@@ -126,15 +125,14 @@ static void print_plan(const struct app_restore *x, const Orlop__SnapRollbackPla
     const char *app = x->request.app;
     FILE *out = how->dry_run ? stdout : stderr;
     char age[RENDER_AGE_MAX], time[ZONE_TEXT_MAX], services[1024];
-    if (how->confirm)
-        fprintf(out, "%s: the source is %s %s, saved at %s\n", app,
-                how->backup ? "backup"
-                : how->file ? "file"
-                            : "snapshot",
-                how->backup ? how->backup
-                : how->file ? how->file
-                            : how->snapshot,
-                zone_format(&(struct zone){0}, plan->moment_unix_ms / 1000, time));
+    fprintf(out, "%s: the source is %s %s, saved at %s\n", app,
+            how->backup ? "backup"
+            : how->file ? "file"
+                        : "snapshot",
+            how->backup ? how->backup
+            : how->file ? how->file
+                        : how->snapshot,
+            zone_format(&(struct zone){0}, plan->moment_unix_ms / 1000, time));
     fprintf(out, "%s: the data from %s %s:\n", app, render_age(plan->moment_unix_ms, age),
             how->dry_run ? "would overwrite" : "overwrites");
     for (size_t i = 0; i < plan->n_overwrites; i++)
@@ -196,20 +194,14 @@ static void replace_used_snapshot_name(struct app_restore *x) {
     print_whether_old_data_is_kept(stderr, x, plan);
 }
 
-/* A scheduler without this method would ignore a selection, and overwrite the whole app. */
 static int show_and_confirm_plan(struct app_restore *x) {
     Orlop__SnapRollbackRequest *q = &x->request;
     const Orlop__SnapRollbackPlan *plan;
     struct err err = {0};
     /* For a backup, the download has already checked that the path exists. */
-    q->check_path = !x->how->backup && (x->how->dry_run || x->how->confirm);
+    q->check_path = !x->how->backup;
     int r = request_plan(x, x->arena, &plan, &err);
     q->check_path = false;
-    if (r == -ENOSYS && !q->n_services && !q->binds && !x->how->dry_run && !x->how->confirm)
-        return 0;
-    if (r == -ENOSYS)
-        return cli_fail(EXIT_FAILED, "this cluster's release can only restore a whole snapshot, "
-                                     "with 'orlop app rollback --snapshot'; upgrade it");
     if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
     print_plan(x, plan);
     if (x->how->keep) q->keep_as = plan->keep_as;
@@ -302,8 +294,7 @@ int restore_app(struct cli *cli, struct client *c, const struct usage *u, const 
     const Orlop__App *before = NULL;
     if (how->undo) r = app_changes_fetch_revision(c, q->app, 0, &a, &before);
     if (!r) r = client_write(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_ROLLBACK, q);
-    if (!r && how->accept && how->confirm)
-        render_message("%s: accepted; it can no longer be undone", q->app);
+    if (!r && how->accept) render_message("%s: accepted; it can no longer be undone", q->app);
     return r || how->detach || how->accept
                ? r
                : swap_follow_restore(c, q->app, before, true, how->timeout_s);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* `orlop restore --cluster` and `orlop backup restore`: shows the plan, asks for confirmation, and follows the restore. */
+/* `orlop restore --cluster`: shows the plan, asks for confirmation, and follows the restore. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -12,17 +12,6 @@
 #include "cli/output/render.h"
 #include "proto/model/zone.h"
 #include "restore.h"
-
-static const struct usage backup_restore_usage = {
-    .line = "backup restore [OPTIONS] [REPOSITORY]",
-    .summary = "Restore a whole cluster onto this cluster's nodes: its state, images, volumes\n"
-               "and bind mounts. The plan is shown first. Each app starts once its data is in\n"
-               "place. After an interruption, run the same command again. This is the older form\n"
-               "of 'orlop restore --cluster'.",
-    .examples = "orlop backup restore --dry-run /mnt/backups\n"
-                "orlop backup restore --from 41 --node db1=new2 /mnt/backups",
-    .max = 1,
-    .dry_run = true};
 
 static void print_plan(const Orlop__BackupPlan *m) {
     char time[ZONE_TEXT_MAX], age[RENDER_AGE_MAX];
@@ -61,7 +50,6 @@ static int check_not_finished(struct client *c, Orlop__BackupRestoreRequest q, s
                     plan->backup);
 }
 
-/* A scheduler before 0.5.0 has no sources, and rejects the request. */
 void restore_report_paused_sources(struct client *c) {
     Orlop__SourceListRequest q = ORLOP__SOURCE_LIST_REQUEST__INIT;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
@@ -73,14 +61,11 @@ void restore_report_paused_sources(struct client *c) {
                    render_printable(list->sources[i]->app));
 }
 
-/* A leader before 0.6.0 does not know the method. */
 static int test_restore(struct client *c, const Orlop__BackupRestoreRequest *q) {
     struct err err = {0};
     int r = client_stream(c, ORLOP__BACKUP_METHOD__BACKUP_DRY_RUN, &q->base, backup_print_progress,
                           NULL, &err);
-    if (r != -ENOSYS) return r < 0 ? cli_fail(cli_exit_of(r), "%s", err.text) : 0;
-    render_message("warning: the data was not tested, because the leader runs an older release");
-    return 0;
+    return r < 0 ? cli_fail(cli_exit_of(r), "%s", err.text) : 0;
 }
 
 static int plan_and_restore(struct cli *cli, Orlop__BackupRestoreRequest *q,
@@ -98,8 +83,8 @@ static int plan_and_restore(struct cli *cli, Orlop__BackupRestoreRequest *q,
     q->backup = plan->backup;
     q->resume = plan->resumes;
     if (cli->dry_run) return test_restore(c, q);
-    /* A resumed plan warns if --force is new. Scripts resume `backup restore`, which implies --again, without --yes. */
-    const bool needs_consent = !plan->resumes || (plan->n_warnings && !how->again);
+    /* A resumed plan warns if --force is new. */
+    const bool needs_consent = !plan->resumes || plan->n_warnings;
     if (!how->yes && needs_consent && (r = prompt_confirm(NULL, NULL, 0))) return r;
     r = backup_request(c, ORLOP__BACKUP_METHOD__BACKUP_RESTORE, &q->base, NULL);
     if (r) return r;
@@ -121,25 +106,4 @@ int restore_cluster(struct cli *cli, const struct usage *u, char *url,
         if (!*q.nodes[i]->key || !*q.nodes[i]->value) return args_error(u, "--node needs OLD=NEW");
     int r = backup_read_repository_options(u, &how->repository, url, &a, &q.repository);
     return r ? r : plan_and_restore(cli, &q, how, &a);
-}
-
-int backup_restore(struct cli *cli, int argc, char **argv) {
-    struct restore_cluster how = {.again = true};
-    uint32_t number = 0;
-    const struct opt opts[] = {
-        REPOSITORY_OPTIONS(&how.repository),
-        {0, "from", "NUMBER", OPT_NUMBER, &number, "the backup to restore (default: the newest)"},
-        {0, "backup", "NUMBER", OPT_NUMBER, &number, NULL},
-        {0, "node", "OLD=NEW", OPT_LIST, &how.nodes,
-         "put the data of node OLD on node NEW (repeatable)"},
-        {0, "force", NULL, OPT_FLAG, &how.force,
-         "replace existing apps, volumes and bind-mounted host paths"},
-        {'y', "yes", NULL, OPT_FLAG, &how.yes, "do not ask for confirmation"},
-        {0}};
-    auto_args struct args args = {0};
-    int r = args_parse(cli, &backup_restore_usage, opts, false, argc, argv, &args);
-    how.backup = number;
-    r = r ? args_exit(r) : restore_cluster(cli, &backup_restore_usage, args.operands[0], &how);
-    strv_fini(&how.nodes);
-    return r;
 }

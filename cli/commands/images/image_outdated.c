@@ -4,7 +4,6 @@
 #include <stdio.h>
 
 #include "cli/client/open.h"
-#include "cli/client/state_version.h"
 #include "cli/images/image_pull.h"
 #include "cli/output/render.h"
 #include "cli/output/rows.h"
@@ -154,7 +153,6 @@ int cmd_image_outdated(struct cli *cli, int argc, char **argv) {
     if (r) return args_exit(r);
     r = rows_check_format(&usage, rows.format);
     if (!r) r = client_open(cli, &c);
-    if (!r) r = client_require_feature(c, GATED_IMAGE_OUTDATED);
     if (!r && registry_auths_open(&k.auths, &err) < 0) r = cli_fail(EXIT_FAILED, "%s", err.text);
     if (r) return r;
     json_auto_t *list = k.rows = need(json_array());

@@ -225,7 +225,7 @@ static int keep_unmatched_images(struct client *c, const struct strv *filters, s
     meant.images = need(arena_alloc(a, (list->n_images + 1) * sizeof *meant.images));
     if (list->n_images) memcpy(meant.images, list->images, list->n_images * sizeof *meant.images);
     r = image_filter_apply(filters, clock_unix_ms(), &meant);
-    image_filter_fill_prune_request(list, &meant, a, q);
+    image_filter_fill_prune_request(&meant, a, q);
     uint64_t since_ms = (uint64_t) (clock_mono_ms() - began_ms);
     if (q->unused_ms < since_ms) q->unused_ms = since_ms;
     return r;

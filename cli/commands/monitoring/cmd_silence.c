@@ -2,7 +2,6 @@
 #include <stdio.h>
 
 #include "cli/client/open.h"
-#include "cli/client/state_version.h"
 #include "cli/commands/subcommand.h"
 #include "cli/output/render.h"
 #include "team.pb-c.h"
@@ -39,7 +38,6 @@ static int silence_add(struct cli *cli, int argc, char **argv) {
     q.silence = &m;
     q.duration_ms = (int64_t) seconds * 1000;
     r = client_open(cli, &c);
-    if (!r) r = client_require_feature(c, GATED_SILENCES);
     if (!r) r = client_call_write(c, ORLOP__TEAM_METHOD__SILENCE_ADD, &q, &a, &response);
     if (!r) puts(render_printable(response->id));
     return r;

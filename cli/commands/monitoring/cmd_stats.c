@@ -57,7 +57,7 @@ static json_t *row(const Orlop__TaskInfo *t, const Orlop__TaskUsage *now,
                          (double) (now->time_usec - before->time_usec));
     double memory = percent((double) now->memory_bytes, (double) now->memory_limit_bytes);
     char id[13];
-    (void) snprintf(id, sizeof id, "%s", container_id(t->container, t->task));
+    (void) snprintf(id, sizeof id, "%s", t->container);
     return need(json_pack(
         "{s:s, s:s, s:s, s:s, s:o, s:o, s:o, s:o, s:o, s:o}", "Name", t->name, "Container", id,
         "ID", id, "Node", t->node, "CPUPerc", json_sprintf("%.2f%%", cpu), "MemUsage",

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "cli/client/open.h"
-#include "cli/client/state_version.h"
 #include "cli/commands/subcommand.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
@@ -43,7 +42,6 @@ static int write_setting(struct cli *cli, Orlop__SyslogServer *server) {
     Orlop__SyslogSetRequest q = ORLOP__SYSLOG_SET_REQUEST__INIT;
     auto_client struct client *c = NULL;
     int r = client_open(cli, &c);
-    if (!r) r = client_require_feature(c, GATED_SYSLOG);
     q.server = server;
     return r ? r : client_write(c, ORLOP__SYSLOG_METHOD__SYSLOG_SET, &q);
 }

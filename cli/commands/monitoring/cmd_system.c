@@ -175,7 +175,7 @@ static void print_table(const Orlop__ImageUsageAnswer *m, bool each, uint64_t bu
     table_cell(&t, "images");
     table_cell(&t, "%zu", m->n_images);
     table_cell(&t, "%zu", sum.used);
-    /* The directory also holds partial downloads; but nodes up to release 0.3 do not measure it. */
+    /* The directory also holds partial downloads, but a response may lack the nodes' measurements. */
     struct disk_usage images = sum_usage_of_type(m, "images"),
                       cache = sum_usage_of_type(m, "builds");
     if (images.bytes < m->bytes) images.bytes = m->bytes;

@@ -5,7 +5,6 @@
 #include <stdio.h>
 
 #include "cli/client/open.h"
-#include "cli/client/state_version.h"
 #include "cli/commands/subcommand.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
@@ -95,7 +94,6 @@ static int add_webhook(struct cli *cli, Orlop__StoredWebhook *w) {
     Orlop__WebhookAddRequest q = ORLOP__WEBHOOK_ADD_REQUEST__INIT;
     auto_client struct client *c = NULL;
     int r = client_open(cli, &c);
-    if (!r && *w->format) r = client_require_feature(c, GATED_CHAT_WEBHOOKS);
     if (r) return r;
     q.webhook = w;
     return client_write(c, ORLOP__METHOD__WEBHOOK_ADD, &q);

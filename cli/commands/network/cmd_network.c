@@ -8,7 +8,6 @@
 #include "cli/client/client.h"
 #include "cli/client/open.h"
 #include "cli/client/pools.h"
-#include "cli/client/state_version.h"
 #include "cli/commands/subcommand.h"
 #include "cli/compose/network_options.h"
 #include "cli/core/args.h"
@@ -146,8 +145,6 @@ static int create(struct cli *cli, const struct creation *k, char *name, struct 
     if (!r) r = set_subnet(k, false, &n, a);
     if (!r) r = set_subnet(k, true, &n, a);
     if (!r) r = client_open(cli, &c);
-    if (!r && n.macvlan) r = client_require_feature(c, GATED_MACVLAN);
-    if (!r && n.ipv6) r = client_require_feature(c, GATED_IPV6);
     if (!r) {
         Orlop__NetworkCreateRequest q = ORLOP__NETWORK_CREATE_REQUEST__INIT;
         q.network = &n;

@@ -6,7 +6,6 @@
 
 #include "cli/client/node_programs.h"
 #include "cli/client/open.h"
-#include "cli/client/state_version.h"
 #include "cli/commands/subcommand.h"
 #include "cli/core/args.h"
 #include "cli/output/render.h"
@@ -216,7 +215,6 @@ static int show_or_update_routing(struct client *c, const struct routing_wish *w
     q.wanted = now->routing;
     if ((r = route_acme_apply(&w->acme, &was, a, &q))) return r;
     r = client_write(c, ORLOP__METHOD__ROUTE_SET, &q);
-    if (!r) r = route_acme_check_stored(c, q.wanted, a);
     if (!r) warn_of_dropped_settings(w, &was, q.wanted);
     if (!r) node_programs_warn_routes(c, q.wanted);
     if (!r && w->sandbox_domain && !str_eq(w->sandbox_domain, "none"))
@@ -229,11 +227,6 @@ static int connect_and_update_routing(struct cli *cli, const struct routing_wish
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     int r = client_open(cli, &c);
-    if (!r && w &&
-        length_unless_none(&w->trusted_proxies) + length_unless_none(&w->proxy_protocol) > 0)
-        r = client_require_feature(c, GATED_UPSTREAM_PROXIES);
-    if (!r && w && (w->api_host || w->webhook_host || w->sandbox_domain))
-        r = client_require_feature(c, GATED_OWN_ROUTES);
     if (!r) r = show_or_update_routing(c, w, &a);
     return r;
 }

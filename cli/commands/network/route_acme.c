@@ -104,17 +104,6 @@ int route_acme_apply(const struct route_acme_options *o, const Orlop__Routing *o
     return r ? r : apply_dns_options(o, a, q);
 }
 
-int route_acme_check_stored(struct client *c, const Orlop__Routing *wanted, struct arena *a) {
-    Orlop__RouteListRequest q = ORLOP__ROUTE_LIST_REQUEST__INIT;
-    Orlop__RouteListAnswer *answer;
-    if (!wanted->acme_dns && !*wanted->acme_eab_id) return 0;
-    int r = client_call(c, ORLOP__METHOD__ROUTE_LIST, &q, a, &answer);
-    if (r) return r;
-    const Orlop__Routing *stored = answer->routing;
-    if (stored && (stored->acme_dns || *stored->acme_eab_id)) return 0;
-    return cli_fail(EXIT_FAILED, "the scheduler is too old for --dns and --eab-id: upgrade it");
-}
-
 void route_acme_print(const Orlop__Routing *r) {
     Orlop__AcmeDns *dns = r->acme_dns;
     if (*r->acme_eab_id) {

@@ -29,9 +29,6 @@ bool route_acme_has_options(const struct route_acme_options *o);
 /* Applies O to Q, whose `wanted` is set. OLD are the current settings. */
 must_use int route_acme_apply(const struct route_acme_options *o, const Orlop__Routing *old,
                               struct arena *a, Orlop__RouteSetRequest *q);
-/* Call after the write. Fails if the scheduler dropped these settings, as older releases do. */
-must_use int route_acme_check_stored(struct client *c, const Orlop__Routing *wanted,
-                                     struct arena *a);
 void route_acme_print(const Orlop__Routing *r);
 
 #endif

@@ -6,7 +6,6 @@
 
 #include "cli/client/client.h"
 #include "cli/client/open.h"
-#include "cli/client/state_version.h"
 #include "cli/commands/subcommand.h"
 #include "cli/core/args.h"
 #include "cli/core/duration.h"
@@ -16,7 +15,6 @@
 #include "cli/output/render.h"
 #include "proto/base/mem.h"
 #include "proto/model/egress.h"
-#include "proto/model/state_version.h"
 #include "tenant_support.h"
 
 static const struct usage create_usage = {
@@ -216,24 +214,6 @@ static int warn_shared_kernel(struct client *c, char *name, struct arena *a) {
     return r;
 }
 
-static int check_supported(struct client *c, const struct tenant_options *w) {
-    int r = w->app ? client_require_feature(c, GATED_TENANT_APP) : 0;
-    if (!r && (w->untrusted || *w->egress)) r = client_require_feature(c, GATED_EGRESS);
-    if (!r && w->userns && str_eq(w->userns, "auto")) r = client_require_feature(c, GATED_USERNS);
-    if (!r && (w->default_cpus || w->default_memory))
-        r = client_require_feature(c, GATED_TENANT_DEFAULTS);
-    if (!r && has_sandbox_options(w)) r = client_require_feature(c, GATED_SANDBOX_OPTIONS);
-    return r;
-}
-
-/* --untrusted must keep working while older schedulers remain. */
-static int drop_unsupported_defaults(struct client *c, Orlop__Tenant *t) {
-    uint32_t version = 0;
-    int r = client_state_version(c, &version);
-    if (version < RULES_TENANT_DEFAULTS) t->default_cpu_millis = t->default_memory_bytes = 0;
-    return r;
-}
-
 static int print_update_warnings(struct client *c, const struct tenant_options *w,
                                  const Orlop__Tenant *t, const struct tenant_support *offers,
                                  struct arena *a) {
@@ -260,12 +240,8 @@ static int create_or_update_tenant(struct cli *cli, const struct usage *u,
     if (old) q.wanted = old->wanted;
     if (!r && !create) r = apply_options(u, w, q.wanted);
     if (!r && (create || w->disk || w->cpuset)) tenant_support_query_nodes(c, q.wanted, &offers);
-    if (!r) r = check_supported(c, w);
-    if (!r && w->untrusted) r = drop_unsupported_defaults(c, &fresh);
     if (create && !w->isolation && offers.microvms) fresh.isolation = microvm;
-    if (!r) {
-        r = client_write(c, ORLOP__METHOD__TENANT_SET, &q);
-    }
+    if (!r) r = client_write(c, ORLOP__METHOD__TENANT_SET, &q);
     if (!r) puts(name);
     if (!r && create) tenant_support_print_isolation(&offers, &fresh, w->isolation != NULL);
     if (!r && !create) r = print_update_warnings(c, w, q.wanted, &offers, &a);
@@ -351,8 +327,7 @@ static int tenant_update(struct cli *cli, int argc, char **argv) {
 static int lock_or_unlock_tenant(void *ctx, struct client *c, char *name, struct arena *a) {
     Orlop__TenantSetRequest q = ORLOP__TENANT_SET_REQUEST__INIT;
     Orlop__TenantInfo *old = NULL;
-    int r = client_require_feature(c, GATED_TENANT_LOCK);
-    if (!r) r = find_tenant(c, name, a, &old);
+    int r = find_tenant(c, name, a, &old);
     if (r) return r;
     q.wanted = old->wanted;
     q.access = *(const Orlop__TenantSetRequest__Access *) ctx;

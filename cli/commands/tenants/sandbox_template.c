@@ -4,7 +4,6 @@
 #include <poll.h>
 #include <stdio.h>
 
-#include "cli/client/state_version.h"
 #include "cli/compose/compose.h"
 #include "cli/core/quantity.h"
 #include "cli/operations/up/app_images.h"
@@ -124,7 +123,6 @@ static int create_template(struct cli *cli, Orlop__SandboxTemplateRequest *q, ch
     Orlop__SandboxTemplateInfo *made;
     q->name = name;
     int r = client_open(cli, &c);
-    if (!r && (*q->start || q->share_memory)) r = client_require_feature(c, GATED_SANDBOX_OPTIONS);
     if (!r) r = resolve_image_digest(cli, c, q, &a);
     if (r) return r;
     return *q->start

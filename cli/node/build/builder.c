@@ -45,13 +45,9 @@ static int build_without_root(const struct cli *cli, const Orlop__UnprivilegedBu
     return r;
 }
 
-/* An agent of release 0.5 passes no request, which reads as an empty one. */
 static const Orlop__BuildNode *read_request(struct arena *a) {
     auto_free char *data = NULL;
     size_t len;
-    struct stat st;
-    if (fstat(STDIN_FILENO, &st) < 0) return NULL;
-    if (!S_ISREG(st.st_mode)) return arena_unpack(a, &orlop__build_node__descriptor, "", 0);
     if (fd_read_file(AT_FDCWD, "/proc/self/fd/0", REQUEST_MAX, &data, &len) < 0) return NULL;
     return arena_unpack(a, &orlop__build_node__descriptor, data, len);
 }

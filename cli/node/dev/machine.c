@@ -59,11 +59,7 @@ pid_t machine_get_init_pid(const struct machine *m) {
 static int connect_to_lan(const struct machine *m, pid_t lan) {
     char text[512], netns[64];
     pid_t init = machine_get_init_pid(m);
-    struct statfs fs;
     snprintf(netns, sizeof netns, "/proc/%d/fd/%d", (int) lan, LAN_NETNS_FD);
-    /* The network process of an older release does not have this descriptor. */
-    if (statfs(netns, &fs) < 0 || fs.f_type != NSFS_MAGIC)
-        snprintf(netns, sizeof netns, "/proc/%d/ns/net", (int) lan);
     snprintf(text, sizeof text,
              "link add %s type veth peer name eth0 netns %d\n"
              "link set %s master " LAN_BRIDGE " up\n",

@@ -52,13 +52,7 @@ static int build_locally_or_remotely(struct cli *cli, struct client *c,
     /* Only a local build can reach the user's SSH agent. */
     if (possible && (!context_current(cli, context) || b->ssh))
         return build_local(cli, c, b, quiet, print_digest);
-    int r = build_remote(c, b, cli->build_reuse, quiet, print_digest);
-    if (r != BUILD_REMOTE_UNSUPPORTED) return r;
-    if (possible) return build_local(cli, c, b, quiet, print_digest);
-    return cli_fail(
-        EXIT_FAILED,
-        "cannot build %s: the cluster must be upgraded first, or build as root on a scheduler",
-        b->image);
+    return build_remote(c, b, cli->build_reuse, quiet, print_digest);
 }
 
 static bool has_keep_git_dir_arg(char *const *args) {

@@ -33,8 +33,7 @@ static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
         record_first_error(ch, -ECONNRESET,
                            "lost the connection; run the command again to continue");
     else
-        record_first_error(ch, err->code,
-                           err->code == -ENOSYS ? "the node must be upgraded first" : err->text);
+        record_first_error(ch, err->code, err->text);
 }
 
 void build_channel_open(struct build_channel *ch, struct client *c, const Orlop__BuildNode *node) {

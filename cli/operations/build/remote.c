@@ -157,7 +157,6 @@ static int choose_node(struct remote *r) {
     int e =
         client_try(r->client, ORLOP__BUILD_METHOD__BUILD_NODE, &q, &r->files.arena, &node, &err);
     r->node = node;
-    if (e == -ENOSYS) return BUILD_REMOTE_UNSUPPORTED;
     if (e == -EPERM)
         return cli_fail(
             EXIT_NOT_PERMITTED,

@@ -7,10 +7,7 @@
 #include "build_service.h"
 #include "reuse.h"
 
-enum { BUILD_REMOTE_UNSUPPORTED = -1 };
-
-/* Returns an exit code after printing any error, or BUILD_REMOTE_UNSUPPORTED if the cluster's release is too old.
- * REUSE may be NULL. */
+/* Returns an exit code after printing any error. REUSE may be NULL. */
 must_use int build_remote(struct client *c, const struct compose_build *b,
                           struct build_reuse *reuse, bool quiet, bool print_digest);
 

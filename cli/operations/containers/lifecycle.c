@@ -134,14 +134,10 @@ const char *lifecycle_blocker(Orlop__LifeVerb verb, const Orlop__ServiceStatus *
                               const Orlop__TaskInfo *t, const char *before) {
     if (!t) return "";
     if (!str_empty(t->blocker)) return t->blocker;
-    if (!str_empty(t->unknown)) return t->unknown; /* schedulers before 0.4.0 report no blockers */
     if (!s || (verb != ORLOP__LIFE_VERB__LIFE_START && verb != ORLOP__LIFE_VERB__LIFE_RESTART))
         return "";
     /* Once T is stopping or starting, other replicas no longer matter. */
     bool queued = str_eq(t->task, before) && (has_ended(t) || t->want == ORLOP__WANT__WANT_RUN);
-    /* Up to state version 8, the planner ignores a restart after a failed update. */
-    if (queued && s->settled && !t->current)
-        return "the scheduler is not going to replace it. Deploy a working release with `orlop up`";
     return queued || state_of(t) == ORLOP__TASK_STATE__PENDING ? s->blocker : "";
 }
 

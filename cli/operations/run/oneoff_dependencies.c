@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "oneoff_dependencies.h"
 
-#include "cli/client/route_compat.h"
-#include "cli/client/state_version.h"
 #include "cli/compose/pre_start.h"
 #include "cli/operations/up/checkout_id.h"
 #include "cli/operations/up/deploy.h"
@@ -71,10 +69,8 @@ static int apply_services(struct client *c, Orlop__AppApplyRequest q,
     q.checkout = checkout_id(compose_directory(project), a);
     omit_contents_of_other_services(q.app, only);
 
-    int r = route_compat_check(c, q.app, a);
-    if (!r) r = client_check_app_supported(c, q.app);
     const Orlop__AppApplyAnswer *done;
-    if (!r) r = client_call_write(c, ORLOP__METHOD__APP_APPLY, &q, a, &done);
+    const int r = client_call_write(c, ORLOP__METHOD__APP_APPLY, &q, a, &done);
     for (size_t i = 0; !r && i < done->n_warnings; i++)
         render_message("orlop: warning: %s", done->warnings[i]);
     return r;

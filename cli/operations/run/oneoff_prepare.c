@@ -30,7 +30,7 @@ struct preparation {
     Orlop__App *own;
 };
 
-/* An older scheduler does not know who deployed the app, so every checkout counts as current. */
+/* Without a record that this client may read, the checkout counts as current. */
 static int fetch_relation(struct preparation *x, Orlop__AppCheckout__Relation *ret) {
     Orlop__AppCheckoutRequest q = ORLOP__APP_CHECKOUT_REQUEST__INIT;
     const Orlop__AppCheckout *response;
@@ -253,7 +253,6 @@ static int fetch_accepted(struct preparation *x, const Orlop__AppSpecAnswer **re
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
     q.app = x->name;
     q.accepted = true;
-    q.as_accepted = true; /* for older schedulers */
     return client_call(x->images->client, ORLOP__METHOD__APP_SPEC, &q, x->arena, ret);
 }
 

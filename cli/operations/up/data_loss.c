@@ -11,24 +11,13 @@
 
 enum { PAUSE_S = 10 };
 
-static const char *cause_of_loss(const Orlop__TaskInfo *t) {
-    if (t->removal == ORLOP__TASK_INFO__REMOVAL__DELETED_ONE_OFF)
-        return "it is a one-off container";
-    if (t->removal == ORLOP__TASK_INFO__REMOVAL__DELETED_OLDER)
-        return "its node or a scheduler runs an older release";
-    const bool has_data = t->newest && t->status && (t->status->anonymous || t->status->suspended);
-    return t->removal == ORLOP__TASK_INFO__REMOVAL__UNKNOWN && has_data
-               ? "the scheduler runs an older release"
-               : NULL;
-}
-
 bool data_loss_warn_container(const Orlop__TaskInfo *t) {
-    const char *cause = cause_of_loss(t);
-    if (cause)
-        render_message("orlop: warning: this deletes the %s of %s without a snapshot, because %s",
-                       t->status && t->status->anonymous ? "anonymous volumes" : "micro-VM disk",
-                       t->name, cause);
-    return cause != NULL;
+    if (t->removal != ORLOP__TASK_INFO__REMOVAL__DELETED_ONE_OFF) return false;
+    render_message("orlop: warning: this deletes the %s of %s without a snapshot, because it is a "
+                   "one-off container",
+                   t->status && t->status->anonymous ? "anonymous volumes" : "micro-VM disk",
+                   t->name);
+    return true;
 }
 
 static bool is_removed_by_scale_down(const Orlop__TaskInfo *t, Orlop__ScaleTo *const *counts,

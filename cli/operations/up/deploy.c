@@ -15,7 +15,6 @@ enum {
     LINGER_MS = 500,  /* for what starts and fails at once */
     LISTEN_MS = 3000, /* for what publishes a port and does not listen there yet */
     SHAKY_MS = 3000,  /* for what has just failed, and was started again */
-    POLL_MS = 200,    /* a scheduler that holds no answers, one of before an upgrade */
 };
 
 int deploy_next_status(struct client *c, const char *app, struct deploy_seen *seen,
@@ -28,13 +27,11 @@ int deploy_next_status(struct client *c, const char *app, struct deploy_seen *se
     q.revision = seen->revision;
     q.last_good = seen->last_good;
     q.hold_ms = hold_ms;
-    if (seen->any && !seen->mark) (void) client_wait(c, POLL_MS);
     if (client_interrupted(c)) return err_say(err, -EINTR, "interrupted");
     Orlop__AppStatusAnswer *answer;
     int r = client_try(c, ORLOP__METHOD__APP_STATUS, &q, a, &answer, err);
     if (r < 0) return r;
     *ret = answer;
-    seen->any = true;
     seen->mark = (*ret)->mark;
     seen->idx = (*ret)->version ? (*ret)->version->idx : 0;
     return 0;

@@ -104,7 +104,7 @@ static bool is_in_current_app(const struct run *x, const Orlop__TaskInfo *t) {
     return x->app && str_eq(t->app, x->app);
 }
 
-/* A job can be stopped and started without having a container. Older schedulers have no jobs. */
+/* A job can be stopped and started without having a container. */
 static void fetch_scheduled_jobs(struct run *x) {
     Orlop__JobListRequest q = ORLOP__JOB_LIST_REQUEST__INIT;
     const Orlop__JobListAnswer *a;

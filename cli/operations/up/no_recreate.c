@@ -89,7 +89,7 @@ int no_recreate_keep_deployed(struct client *c, const Orlop__AppStatusAnswer *st
     if (r) return r;
     for (size_t i = 0; i < app->n_services; i++)
         keep_old_service_definition(app, i, deployed->app, a);
-    /* A scheduler of release 0.4 returns the newest revision even if it was rejected. */
+    /* A service whose update has failed or is blocked keeps its last good definition. */
     q.as_accepted = false;
     for (size_t i = 0; !r && i < app->n_services; i++) {
         q.revision = last_good_revision(status, app->services[i]->name);

@@ -10,7 +10,6 @@
 #include "image_volumes.h"
 #include "proto/base/image_name.h"
 #include "proto/base/mem.h"
-#include "proto/model/state_version.h"
 #include "route_ports.h"
 #include "up.h"
 
@@ -82,13 +81,9 @@ static bool on_inspected(struct pipeline *p) {
     /* A tenant cannot inspect images. It gets a redacted config by resolving the digest. */
     if (p->method == ORLOP__METHOD__IMAGE_INSPECT && p->error.code == -EPERM)
         return request_image(p, ORLOP__METHOD__IMAGE_RESOLVE, p->ref.name, on_inspected);
-    if (image && !*image->config_json && p->method == ORLOP__METHOD__IMAGE_RESOLVE) {
-        if (p->ref.name == p->service->image)
-            return request_image(p, ORLOP__METHOD__IMAGE_RESOLVE, image->digest, on_inspected);
-        (void) err_say(&p->error, -EPERM,
-                       "the cluster's Orlop version is too old to show them to a tenant");
-        image = NULL;
-    }
+    if (image && !*image->config_json && p->method == ORLOP__METHOD__IMAGE_RESOLVE &&
+        p->ref.name == p->service->image)
+        return request_image(p, ORLOP__METHOD__IMAGE_RESOLVE, image->digest, on_inspected);
     const struct err why = p->error;
     Orlop__Service *s = p->service;
     if (image) {
@@ -374,28 +369,10 @@ static bool forbids_pull(const struct image_use *u) {
     return u->policy.when == COMPOSE_PULL_NEVER && !(u->sources & SOURCE_PULL);
 }
 
-/* An older scheduler would see the unknown field as a change, and replace the containers. */
-static bool on_scheduler_version(struct pipeline *p) {
-    const Orlop__VersionAnswer *m = p->response;
-    if (!m) return yield_step(p, PIPELINE_FAILED, finish);
-    for (size_t i = 0; m->state_version >= RULES_NEVER_PULL && i < p->n_uses; i++)
-        if (forbids_pull(&p->uses[i])) p->uses[i].service->never_pull = true;
-    return set_next_stage(p, start_resolving_image);
-}
-
 /* Nodes fetch images by themselves, so the manifest has to tell them the policy. */
-static bool mark_services_that_never_pull(struct pipeline *p) {
-    static const Orlop__Empty request = ORLOP__EMPTY__INIT;
-    for (size_t i = 0; i < p->n_uses; i++) {
-        if (!forbids_pull(&p->uses[i])) continue;
-        p->service = p->uses[i].service;
-        p->image = p->uses[i].image;
-        p->method = ORLOP__METHOD__VERSION;
-        p->request = &request.base;
-        p->response_type = &orlop__version_answer__descriptor;
-        return yield_step(p, PIPELINE_REQUEST, on_scheduler_version);
-    }
-    return set_next_stage(p, start_resolving_image);
+static void mark_services_that_never_pull(struct pipeline *p) {
+    for (size_t i = 0; i < p->n_uses; i++)
+        if (forbids_pull(&p->uses[i])) p->uses[i].service->never_pull = true;
 }
 
 /* ---- the list of images ---- */
@@ -441,7 +418,8 @@ static bool collect_image_uses(struct pipeline *p) {
     image_volumes_flag_source_services(p->project, p->app, p->lenders);
     add_service_image_uses(p, true); /* first, because other services may use their images */
     add_service_image_uses(p, false);
-    return set_next_stage(p, mark_services_that_never_pull);
+    mark_services_that_never_pull(p);
+    return set_next_stage(p, start_resolving_image);
 }
 
 void pipeline_list_uncertain_services(const struct pipeline *p, struct strv *ret) {

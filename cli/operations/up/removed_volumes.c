@@ -72,7 +72,7 @@ int removed_volumes_check_unlisted(struct client *c, const char *app,
     q.app = need(arena_strdup(&a, app));
     q.sizes = *list->left_out != '\0'; /* reveals records whose volume does not exist */
     int r = client_try(c, ORLOP__DATA_METHOD__DATA_LIST, &q, &a, &data, &err);
-    if (r == -ENOSYS || r == -EPERM) return EXIT_OK; /* an older scheduler has no inventory */
+    if (r == -EPERM) return EXIT_OK; /* the client may not list the inventory */
     if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
     for (size_t i = 0; i < data->n_entries; i++) {
         const Orlop__DataInfo *e = data->entries[i];

@@ -9,8 +9,10 @@
 #include "proto/base/image_name.h"
 #include "proto/base/mem.h"
 
-bool rollback__send(struct rollback_client *x, uint32_t method, const ProtobufCMessage *message,
-                    rollback_step *next) {
+static rollback_step check_next_image;
+
+static bool set_next_request(struct rollback_client *x, uint32_t method,
+                             const ProtobufCMessage *message, rollback_step *next) {
     x->method = method;
     x->message = message;
     x->next = next;
@@ -20,7 +22,7 @@ bool rollback__send(struct rollback_client *x, uint32_t method, const ProtobufCM
 
 /* Only a definite "not found" refuses the rollback. */
 static bool on_image(struct rollback_client *x) {
-    if (x->error.code != -ENOENT) return rollback__check_next_image(x);
+    if (x->error.code != -ENOENT) return check_next_image(x);
 
     const Orlop__RevisionImage *m = x->plan->images[x->images_checked - 1];
     if (x->image.ask || m->never_pull ||
@@ -38,50 +40,42 @@ static bool on_image(struct rollback_client *x) {
         need(mem_printf("%.*s@%s", (int) strcspn(m->image, "@"), m->image, m->digest));
     x->image.name = need(arena_strdup(x->arena, name));
     x->image.ask = ORLOP__IMAGE_REF__ASK__MISSING;
-    return rollback__send(x, ORLOP__METHOD__IMAGE_RESOLVE, &x->image.base, on_image);
+    return set_next_request(x, ORLOP__METHOD__IMAGE_RESOLVE, &x->image.base, on_image);
 }
 
 /* A cluster restore or a lost node can leave a revision without its images. */
-bool rollback__check_next_image(struct rollback_client *x) {
+static bool check_next_image(struct rollback_client *x) {
     x->error = (struct err){0};
     if (x->images_checked == x->plan->n_images) return false;
 
     orlop__image_ref__init(&x->image);
     x->image.name = x->plan->images[x->images_checked++]->digest;
-    return rollback__send(x, ORLOP__METHOD__IMAGE_RESOLVE, &x->image.base, on_image);
+    return set_next_request(x, ORLOP__METHOD__IMAGE_RESOLVE, &x->image.base, on_image);
 }
 
 static bool on_plan(struct rollback_client *x) {
-    /* A tenant gets EPERM for an unknown method. If the caller does lack permission, the fallback is refused too. */
-    if (x->error.code == -ENOSYS || x->error.code == -EPERM) return rollback__start_fallback(x);
     if (x->error.code) return false;
 
     x->plan = x->response;
     x->request.to = x->plan->to;
     x->request.revision = x->plan->revision;
-    return rollback__check_next_image(x);
+    return check_next_image(x);
 }
 
 bool rollback_next_request(struct rollback_client *x) {
     if (x->next) return x->next(x);
-    return rollback__send(x, ORLOP__HISTORY_METHOD__APP_ROLLBACK_PLAN, &x->request.base, on_plan);
+    return set_next_request(x, ORLOP__HISTORY_METHOD__APP_ROLLBACK_PLAN, &x->request.base, on_plan);
 }
 
 void rollback_make_write(struct rollback_client *x, Orlop__RequestId *id) {
-    if (x->apply) {
-        x->apply->request = id;
-        rollback__send(x, ORLOP__METHOD__APP_APPLY, &x->apply->base, NULL);
-    } else {
-        x->request.request = id;
-        rollback__send(x, ORLOP__HISTORY_METHOD__APP_ROLLBACK, &x->request.base, NULL);
-    }
+    x->request.request = id;
+    set_next_request(x, ORLOP__HISTORY_METHOD__APP_ROLLBACK, &x->request.base, NULL);
 }
 
 Orlop__DryRunRequest rollback_make_dry_run(struct rollback_client *x, Orlop__RequestId *id) {
     Orlop__DryRunRequest dry = ORLOP__DRY_RUN_REQUEST__INIT;
     rollback_make_write(x, id);
-    dry.apply = x->apply;
-    dry.rollback = x->apply ? NULL : &x->request;
+    dry.rollback = &x->request;
     dry.preflight = true;
     return dry;
 }

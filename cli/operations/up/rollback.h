@@ -28,8 +28,6 @@ struct rollback_client {
     /* Private */
     rollback_step *next;
     size_t images_checked;
-    Orlop__AppApplyRequest *apply; /* replaces `request` for an older scheduler */
-    struct rollback_fallback *fallback;
 };
 
 /* True: send `message`, and call again. False: `plan` is ready, or `error` says why the rollback is refused. */
@@ -37,10 +35,5 @@ bool rollback_next_request(struct rollback_client *x);
 /* Sets `method` and `message` to the write that carries out the plan. Its response is an AppApplyAnswer. */
 void rollback_make_write(struct rollback_client *x, Orlop__RequestId *id);
 Orlop__DryRunRequest rollback_make_dry_run(struct rollback_client *x, Orlop__RequestId *id);
-
-/* Shared with rollback_fallback.c. */
-bool rollback__send(struct rollback_client *x, uint32_t method, const ProtobufCMessage *message,
-                    rollback_step *next);
-rollback_step rollback__check_next_image, rollback__start_fallback;
 
 #endif

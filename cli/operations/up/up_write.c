@@ -10,8 +10,6 @@
 #include "checkout_id.h"
 #include "cli/client/client.h"
 #include "cli/client/dry_run.h"
-#include "cli/client/route_compat.h"
-#include "cli/client/state_version.h"
 #include "cli/compose/pre_start.h"
 #include "cli/output/render.h"
 #include "deploy.h"
@@ -181,8 +179,6 @@ static int submit_apply_request(struct client *c, struct up *up, Orlop__AppApply
 int up_write(struct client *c, struct up *up, const struct args *args, Orlop__App *app,
              const struct strv *only, const struct strv *keep, struct arena *a) {
     int r = fetch_previous_status(c, up, app->name, a, &up->before);
-    if (!r) r = route_compat_check(c, app, a);
-    if (!r) r = client_check_app_supported(c, app);
     if (!r && up->no_recreate) r = no_recreate_keep_deployed(c, up->before, app, a);
     if (r) return r;
     auto_strv struct strv recreate = {0};

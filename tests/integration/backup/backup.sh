@@ -78,7 +78,7 @@ for _ in 1 2; do
 done
 expect "backups" "$good yes $((good + 2)) no" "$(orlop backup ls --format '{{.Number}} {{.Complete}}' | xargs)"
 wait_until 60 has_problem "is incomplete" || fail "no problem: $(orlop status)"
-expect_code 1 orlop backup restore --yes
+expect_code 1 orlop restore --cluster --yes
 expect_match "a cluster with apps" "use --force" "$out"
 expect_code 5 orlop backup fetch --from 99 notes
 expect_match "an unknown backup" "there is no backup 99" "$out"
@@ -91,11 +91,11 @@ disk_mount "$ORLOP_STATE_DIR"
 node_start
 expect_code 1 orlop backup setup "${repository[@]}"
 expect_match "setup instead of restore" "already has backups" "$out"
-expect_code 1 orlop backup restore --yes "${repository[0]}" --passphrase-file - <<<wrong
+expect_code 1 orlop restore --cluster --yes "${repository[0]}" --passphrase-file - <<<wrong
 expect_match "a wrong passphrase" "the passphrase is wrong" "$out"
-expect_code 1 orlop backup restore "$test_dir/typo" --passphrase-file ../passphrase
+expect_code 1 orlop restore --cluster "$test_dir/typo" --passphrase-file ../passphrase
 expect_match "a wrong address" "there is no repository at that address" "$out"
-expect_code 0 orlop backup restore --dry-run "${repository[@]}"
+expect_code 0 orlop restore --cluster --dry-run "${repository[@]}"
 expect_match "the plan" "notes: its data is older, from backup $good" "$out"
 expect_empty "apps after these" orlop app ls -q
 
@@ -108,16 +108,16 @@ for index in ../repository/index/*; do plain_restic cat index --no-lock --quiet 
     done
 import busybox
 expect_code 0 orlop -p other -f - up <<<'services: {a: {image: busybox, command: [sleep, inf], stop_signal: SIGKILL}}'
-expect_code 1 orlop backup restore --yes --force "${repository[@]}"
+expect_code 1 orlop restore --cluster --yes --force --again "${repository[@]}"
 expect_match "a damaged object, and an app to lose" "nothing was changed, because notes .* is damaged" "$out"
 expect "apps after that" other "$(orlop app ls -q)"
 expect_code 0 orlop -p other down
 wait_until 60 orlop image rm busybox || fail "cannot remove the image"
-expect_code 1 orlop backup restore --yes "${repository[@]}"
+expect_code 1 orlop restore --cluster --yes "${repository[@]}"
 expect_match "a damaged object" "notes is not restored: .* is damaged" "$out"
 cp -a ../intact/. ../repository/data
 disk_leave "$ORLOP_STATE_DIR" 100000
-expect_code 1 orlop backup restore
+expect_code 1 orlop restore --cluster
 expect_match "a full disk" "notes is not restored: .* too full" "$out"
 wait_until 60 has_problem "notes is not restored" || fail "no problem: $(orlop status)"
 expect_match "why" "waits for its data from the backup" "$(orlop why db 2>&1)"
@@ -143,7 +143,7 @@ expect_code 0 orlop backup run
 expect "backups" $((good + 3)) "$(orlop backup ls -q)"
 wait_until 60 lacks_problem "orlop backup" || fail "a problem remains: $(orlop status)"
 orlop exec -T db sh -c 'echo newer >/data/note' || fail "exec"
-expect_code 0 orlop backup restore --yes --force
+expect_code 0 orlop restore --cluster --yes --force --again
 expect_match "a restore over existing apps" "notes: testing its data" "$out"
 expect "the file after it" again "$(cat "$data/note")"
 wait_until 60 backup_is_idle || fail "the restore does not end"

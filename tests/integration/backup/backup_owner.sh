@@ -20,7 +20,7 @@ expect_output 1 "killed by signal 9" orlop backup setup "${repository[@]}" "${ke
 expect_code 0 orlop backup setup "${repository[@]}" "${keep_one[@]}"
 expect_code 0 orlop backup run
 restic_hook 'dump*\ --\ *' 'exit 1' # the catalog that was downloaded during the listing suffices
-expect_code 0 drill orlop backup restore --yes "${repository[@]}"
+expect_code 0 drill orlop restore --cluster --yes "${repository[@]}"
 expect_code 0 rm hook
 notes_write production
 expect_code 0 orlop backup run
@@ -31,8 +31,8 @@ case_second_cluster() {
 }
 
 case_spare_machine() {
-    expect_output 1 "restored from backup 1, .* --from 2 --force" drill orlop backup restore --yes "${repository[@]}"
-    expect_code 0 drill orlop backup restore --yes --from 2 --force "${repository[@]}"
+    expect_output 1 "restored from backup 1, .* --from 2 --force --again" drill orlop restore --cluster --yes "${repository[@]}"
+    expect_code 0 drill orlop restore --cluster --yes --from 2 --force --again "${repository[@]}"
     drill notes_write newer
     expect_output 1 "already finished.*--again" drill orlop restore --cluster --yes --force "${repository[@]}"
     expect "the newer data" newer "$(drill notes_read)"
@@ -77,7 +77,7 @@ case_previous_owner_cannot_write() {
 
 case_latest_is_the_clusters_own() {
     notes_write changed
-    expect_output 0 "using backup 2 .* also has backup 3" orlop app rollback notes --backup latest
+    expect_output 0 "using backup 2 .* also has backup 3" orlop restore notes --from latest --no-snapshot --yes
     expect "production's data" production "$(notes_read)"
 }
 

@@ -49,10 +49,10 @@ expect_match "the result" "db: started; it has no health check" "$out"
 expect "requests from the original alone" 1 "$(grep -c 'GET /started' "$test_dir/requests")"
 expect_code 0 orlop clone shop old db --backup latest
 expect "the clone and the original" "one one, two two" "$(words old), $(words shop)"
-expect_code 2 orlop app rollback shop db --backup yesterday
-expect_code 5 orlop app rollback shop cache --backup latest
+expect_code 2 orlop restore shop db --from backup:yesterday --no-snapshot --no-binds --yes
+expect_code 5 orlop restore shop cache --from latest --no-snapshot --no-binds --yes
 
 mount --bind files files || fail "mount"
-expect_code 0 orlop app rollback shop --backup latest --binds
+expect_code 0 orlop restore shop --from latest --no-snapshot --yes
 expect "all but the excluded service" "one one two" "$(words shop) $(orlop -p shop exec -T cache cat /data/word)"
 expect_empty "temporary snapshots" orlop snapshot ls -q

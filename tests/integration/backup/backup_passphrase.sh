@@ -9,7 +9,7 @@ restic_intercept restic
 node_start >/dev/null
 backup_local "$test_dir/repository"
 # plan FILE ARGS...: decrypts a catalog with that passphrase file
-plan() { orlop backup restore --dry-run --force --passphrase-file "$@" "${repository[0]}"; }
+plan() { orlop restore --cluster --dry-run --force --passphrase-file "$@" "${repository[0]}"; }
 setup() { orlop backup setup --passphrase-file - "$test_dir/unused"; }
 
 case_saved_forms() {
@@ -48,7 +48,7 @@ case_changed_key() {
     node_stop
     rm -rf "$ORLOP_STATE_DIR" "$ORLOP_RUN_DIR"
     node_start >/dev/null
-    expect_code 0 orlop backup restore --yes --passphrase-file second "${repository[0]}"
+    expect_code 0 orlop restore --cluster --yes --passphrase-file second "${repository[0]}"
     expect "data from before the change" precious "$(notes_read)"
 }
 

@@ -39,7 +39,7 @@ restic="setpriv --bounding-set -sys_admin --inh-caps -sys_admin $restic"
 SH
     restic_hook 'restore*' ". $test_dir/label"
     notes_write changed
-    expect_code 0 orlop app rollback notes --backup latest
+    expect_code 0 orlop restore notes --from latest --no-snapshot --yes
     expect "the restored data" precious "$(notes_read)"
 }
 

@@ -68,7 +68,7 @@ echo "== a pinned database loses its node"
 machine_kill 2
 is_down() { orlop node ls | grep '^m2 .* down'; }
 wait_until 60 is_down || fail "m2 is not down"
-expect_code 0 orlop app rollback -p ledger db --backup latest
+expect_code 0 orlop restore -p ledger db --from latest --no-snapshot --yes
 expect_match "its constraint" "constraints that name it now name m1" "$out"
 
 echo "== all nodes are lost"
@@ -81,8 +81,8 @@ here=4
 expect_code 0 orlop init --address "$(address 4)"
 machine_join 5 node 4
 wait_until 60 cluster_is 2 1 4 || fail "no new cluster"
-expect_code 1 orlop backup restore --yes --node m1=m9 "${repository[@]}"
-expect_code 0 orlop backup restore --yes --node m1=m4 "${repository[@]}"
+expect_code 1 orlop restore --cluster --yes --node m1=m9 "${repository[@]}"
+expect_code 0 orlop restore --cluster --yes --node m1=m4 "${repository[@]}"
 echo "$out"
 
 export COMPOSE_PROJECT_NAME=ledger
@@ -97,5 +97,5 @@ expect "the certificate" "$serial" "$(served_certificate site.test "$(address 4)
 wait_until 60 guest true || fail "the tenant's app does not start: $(orlop --tenant acme why guest)"
 expect "the tenant's volume" private "$(guest cat /data/file)"
 expect "nodes" "m4 m5" "$(orlop node ls -q | xargs)"
-expect_code 0 orlop backup restore "${repository[@]}"
+expect_code 0 orlop restore --cluster "${repository[@]}"
 expect_match "the same command again" "has already finished" "$out"

@@ -65,7 +65,7 @@ restore_from() {
 do_write() { for kind in "${kinds[@]}"; do write_word "$kind" precious; done; }
 do_drain() {
     await_suspension
-    expect_output 1 'has the only copy of' o node drain --timeout 1 m1
+    expect_output 1 'has the only copy of' o node drain --wait-timeout 1 m1
     expect_code 0 o node activate m1
 }
 do_volume_rm() { expect_output 1 'use' o volume rm shop_data; }

@@ -81,8 +81,8 @@ case_detached_restore_names_an_earlier_secret() {
     deploy old
     expect_code 0 orlop -p vault snapshot create --name before
     deploy new
-    expect_output 0 'secret key gets its earlier value' orlop -p vault app rollback --snapshot before --dry-run
-    expect_output 0 'secret key gets its earlier value' orlop -p vault app rollback --snapshot before --detach
+    expect_output 0 'secret key gets its earlier value' orlop -p vault restore --from before --no-snapshot --yes --dry-run
+    expect_output 0 'secret key gets its earlier value' orlop -p vault restore --from before --no-snapshot --yes --detach
     eventually '^old$' orlop -p vault exec -T db cat /run/secrets/key </dev/null
     wait_until 60 orlop -p vault down -v || fail "the restore does not end" # which refuses a removal
 }

@@ -83,7 +83,7 @@ expect_code 0 site snapshot create --name saved
 expect_code 0 site down -t 0
 expect_empty "its containers are not listed" site ps -aq 2>/dev/null
 expect_code 0 cli volume rm site_data
-expect_code 0 site app rollback --snapshot saved
+expect_code 0 site restore --from saved --no-snapshot --yes
 expect_code 0 site exec -T cache test -e /data/saved
 echo 'services: {reader: {image: busybox, command: "true", volumes: ["site_data:/data"]}}
 volumes: {site_data: {external: true}}' >reader.yaml

@@ -10,7 +10,7 @@ app() { # NAME SERVICE-KEYS [TOP-LEVEL-KEYS]
 }
 running() { [ "$(o -p "$1" ps --status running -q | wc -l)" = "$2" ]; }
 o image import "$images/busybox.tar" busybox >/dev/null || fail "import"
-expect_code 0 o backup empty.backup
+expect_code 0 o backup state empty.backup
 
 replicas='command: [sleep, infinity], deploy: {replicas: 3}'
 app db "$replicas, volumes: ['data:/data']" "volumes: {data: {name: 'data-{{.Task.Slot}}'}}"
@@ -33,7 +33,7 @@ expect_match "drain" "volume $volume" "$out"
 expect_match "drain" "snapshot files" "$out"
 
 echo "a rollback avoids the drained node"
-expect_code 0 o app rollback web --snapshot files
+expect_code 0 o restore web --from files --no-snapshot --yes
 for i in 1 2 3; do expect "restored file" saved-$i "$(o -p web exec -T --index $i s cat /own)"; done
 
 echo "node rm needs --force"

@@ -99,7 +99,7 @@ rises "after a restart" "$n"
 
 # A snapshot has its disks, with what was in its page cache alone.
 orlop exec -T redis sh -c 'echo kept | tee /own >/data/mark' && expect_code 0 orlop snapshot create redis --name kept
-orlop exec -T redis sh -c 'rm /own /data/mark && sync' && expect_code 0 orlop app rollback --snapshot kept
+orlop exec -T redis sh -c 'rm /own /data/mark && sync' && expect_code 0 orlop restore --from kept --no-snapshot --yes
 expect "after a rollback" "kept kept" "$(orlop exec -T redis cat /own /data/mark | xargs)"
 
 # With its memory it goes on where it stood (more of that: vm_memory.sh).
@@ -110,7 +110,7 @@ first=$(boot_id)
 expect "a counter in memory, and on a disk" "1 1" "$(count)"
 expect_code 0 orlop snapshot create redis --memory --name stood
 expect "after a snapshot with memory" "2 2" "$(count)"
-expect_code 0 orlop app rollback --snapshot stood
+expect_code 0 orlop restore --from stood --no-snapshot --yes
 expect_match "a rollback with memory" 'shop-redis-1 resumed from saved memory' "$out"
 expect "what it goes on with" "2 2 $first" "$(count) $(boot_id)"
 rises "at its new address" 0

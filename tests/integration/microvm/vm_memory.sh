@@ -53,7 +53,7 @@ keep() {
 }
 is_swept() { [ -z "$(ls "$ORLOP_STATE_DIR/swaps" 2>/dev/null)" ]; }
 back_to() {
-    expect_code 0 orlop app rollback --snapshot "$1"
+    expect_code 0 orlop restore --from "$1" --no-snapshot --yes
     expect_match "back to $1" "$2" "$out"
     wait_until 60 is_swept || fail "the rollback to $1 does not end"
 }
@@ -138,7 +138,7 @@ done
 
 echo "the agent dies while it is loaded"
 old=$(monitors | cut -d " " -f 1) pid=$(holder agent)
-orlop app rollback --snapshot one >said 2>&1 &
+orlop restore --from one --no-snapshot --yes >said 2>&1 &
 client=$!
 is_loading() { monitors | grep -qv "^$old "; }
 wait_until 60 is_loading || fail "there is no other machine: $(cat said)"
@@ -156,7 +156,7 @@ spoiled() {
     wait_until 60 is_swept || fail "swaps are left"
     vm 'touch /tmp/hold'
     : >said
-    orlop app rollback --snapshot one >said 2>&1 &
+    orlop restore --from one --no-snapshot --yes >said 2>&1 &
     client=$!
     wait_until 60 grep -q stopping said || fail "it does not stop: $(cat said)"
     (cd "$ORLOP_STATE_DIR"/swaps/*/memory-vm-1/new && eval "$1") && code=0 || code=$?

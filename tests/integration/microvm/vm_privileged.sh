@@ -45,14 +45,14 @@ done
 
 # The guest has cached the disk, so it can resume only if the new copy is identical.
 expect_code 0 orlop snapshot create vm --memory --name m
-expect_code 0 orlop app rollback --snapshot m
+expect_code 0 orlop restore --from m --no-snapshot --yes
 expect_match "unchanged sources" 'resumed from saved memory' "$out"
 wait
 touch -r 'my site/sub/page' stamp && echo two >'my site/sub/page' && touch -r stamp 'my site/sub/page'
 expect "a running guest keeps its copy" one "$(vm 'cat /site/sub/page')"
 is_settled() { prints_nothing ls "$ORLOP_STATE_DIR/swaps"; }
 wait_until 60 is_settled || fail "the rollback does not end"
-expect_code 0 orlop app rollback --snapshot m
+expect_code 0 orlop restore --from m --no-snapshot --yes
 expect_match "changed sources" 'restarted from its files' "$out"
 expect "each start makes a new copy" two "$(vm 'cat /site/sub/page')"
 expect_code 0 orlop down -v

@@ -101,7 +101,7 @@ echo "== snapshot and rollback with memory"
 await_suspension
 expect_code 0 orlop snapshot create vm --memory --name asleep
 expect "a write to undo" ok "$(get 127.0.0.1:8080 'write?undone')"
-expect_code 0 orlop app rollback --snapshot asleep
+expect_code 0 orlop restore --from asleep --no-snapshot --yes
 await_suspension
 write
 has_all_writes /tmp/log

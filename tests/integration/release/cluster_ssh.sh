@@ -213,6 +213,6 @@ expect_match "the node, and files sent through another architecture" "building o
 echo "== a scheduler is down"
 on 3 orlop dev --stop --keep >/dev/null
 wait_until 60 cluster_is 3 2 || fail "$(laptop orlop node ls)"
-refused 1 "m3 is not ready" laptop orlop node upgrade -t 1 m2
+refused 1 "m3 is not ready" laptop orlop node upgrade --wait-timeout 1 m2
 expect_code 0 laptop orlop node add ann@192.0.2.3
 expect_match "the repair" "restarting" "$out"

@@ -55,16 +55,17 @@ case_daemons() {
     eventually "^ok 200$" health 2
 }
 
-# HAProxy with the configuration version of 0.4.0 is replaced only for a route that needs it.
-case_older_configuration() {
+# A new agent adopts HAProxy, unless its configuration has another version.
+case_configuration_version() {
     proxy_pid() { echo "show info" | nc -NU "$test_dir/2/run/routes/sock" | sed -n 's/^Pid: //p'; }
     proxy=$(proxy_pid)
-    sed -i '1s/routes [0-9]*:/routes 3:/' "$test_dir/2/run/routes/haproxy.cfg"
     kill -KILL "$(as 2 holder agent)"
     sed -i 's|route: .*|route: {host: shop.test, tls: false, add_prefix: /missing}}|' compose.yaml
     expect_code 0 on 1 orlop up
     eventually 404 app 2
     expect "the process" "$proxy" "$(proxy_pid)"
+    sed -i '1s/routes [0-9]*:/routes 3:/' "$test_dir/2/run/routes/haproxy.cfg"
+    kill -KILL "$(as 2 holder agent)"
     sed -i 's|add_prefix: /missing|redirect_regex: [{match: passwd, to: group}]|' compose.yaml
     expect_code 0 on 1 orlop up
     eventually 302 app 2

@@ -9,8 +9,8 @@ test_cleanup() { umount -q "$test_dir/shop/data/photos" "$test_dir"/album/disk{/
 shop() { orlop -p shop "$@"; }
 files() { shop exec -T db cat /data/value /inner/value /db.conf | xargs; }
 restore() {
-    expect_code 0 orlop app rollback shop --backup latest "$@"
-    orlop app rollback shop --accept >/dev/null 2>&1 # it may be over already
+    expect_code 0 orlop restore shop --from latest --no-snapshot --yes "$@"
+    orlop restore shop --accept >/dev/null 2>&1 # it may be over already
 }
 node_start >/dev/null
 import busybox
@@ -61,16 +61,16 @@ case_http_clone_takes_its_own_snapshot() {
 case_rollback_keeps_files_and_fills_an_empty_directory() {
     echo edited | tee shop/data/value >shop/db.conf
     rm shop/data/inner/value
-    restore
+    restore --no-binds
     expect "the files" "edited saved edited" "$(files)"
-    restore --binds
+    restore
     expect "the files after --binds" "saved saved edited" "$(files)"
 }
 
 case_rollback_restores_deleted_paths() {
     expect_code 0 shop down
     rm -r shop/data shop/db.conf
-    restore
+    restore --no-binds
     expect "the files" "saved saved saved" "$(files)"
 }
 
@@ -109,9 +109,9 @@ case_cluster_restore_has_project_files_and_no_undo() {
     node_stop
     rm -rf shop "${ORLOP_STATE_DIR:?}"
     node_start >/dev/null
-    expect_output 0 "not in the backup: .*shop/film" orlop backup restore --yes "${repository[@]}"
+    expect_output 0 "not in the backup: .*shop/film" orlop restore --cluster --yes "${repository[@]}"
     eventually '^saved saved saved$' files
-    expect_output 1 "cannot be undone" orlop app rollback shop --undo
+    expect_output 1 "cannot be undone" orlop restore shop --undo
     ! output_matches --undo shop why || fail "why offers an undo"
 }
 

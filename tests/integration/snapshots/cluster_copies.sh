@@ -32,8 +32,8 @@ db() { o exec -T db sh -c "$1"; }
 state() { db 'cat /data/word /own; md5sum /data/bulk' | xargs; }
 say() { db "echo $1 >/data/word; echo $1 >/own" || fail "write"; }
 roll_back() {
-    expect_code 0 o app rollback --snapshot "$1"
-    o app rollback --accept >/dev/null 2>&1 # it may be over already
+    expect_code 0 o restore --from "$1" --no-snapshot --yes
+    o restore --accept >/dev/null 2>&1 # it may be over already
 }
 carried() { ip -s -j link show "m$1" | jq '.[0].stats64 | .rx.bytes + .tx.bytes'; }
 has() { o snapshot inspect "$1" | jq -e --arg at "$2" '[.. | objects | select(.parts)][0] | (.copies // [] | index($at)) or all(.parts[]; .nodes | index($at))'; }
@@ -121,7 +121,7 @@ machine_kill 2
 is_down() { o node ls | grep -q '^m2 .*down'; }
 wait_until 60 is_down || fail "m2 is not down"
 expect_code 0 o snapshot export three file
-expect_code 1 o app rollback --snapshot remote
+expect_code 1 o restore --from remote --no-snapshot --yes
 expect_match "only the store has it" "download its copy from s3:offsite" "$out"
 expect_code 0 o snapshot import --name downloaded bucket/remote.*.snapshot
 roll_back downloaded

@@ -23,7 +23,7 @@ case_drain_leaves_only_the_container_with_data() {
     eventually '^\[\]$' only_copies m1
     expect_code 0 o exec -T db sh -c 'mkdir /data/orders && echo 42 >/data/orders/1'
     eventually '^\["anonymous volumes of shop-db-1"\]$' only_copies m1
-    expect_output 1 'shop-db-1 stays: its anonymous volume is here.*orlop move' o node drain --timeout 1 m1
+    expect_output 1 'shop-db-1 stays: its anonymous volume is here.*orlop move' o node drain --wait-timeout 1 m1
     eventually '^m2$' node_of web
     expect "db's node" m1 "$(node_of db)"
 }
@@ -32,7 +32,7 @@ case_move_and_updates_keep_the_data() {
     expect_code 0 o move db m2
     expect_output 0 '^m1 is empty$' o node drain m1
     expect_code 0 o node activate m1
-    o app rollback --accept >/dev/null 2>&1 # the move may be over already
+    o restore --accept >/dev/null 2>&1 # the move may be over already
     for revision in 1 2 3; do V=$revision expect_code 0 o up; done
     expect "after the updates" "m2 42" "$(node_of db) $(o exec -T db cat /data/orders/1)"
 }

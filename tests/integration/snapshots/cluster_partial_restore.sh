@@ -10,8 +10,8 @@ mkdir -p "$test_dir"/{host,host2,host/shop/files/sub,host/outside} && cd "$test_
 o() { on 1 orlop "$@"; }
 run() { o exec -T "$1" sh -c "$2"; }
 restore() {
-    expect_code 0 o app rollback "$@"
-    o app rollback --accept >/dev/null 2>&1 # it may be over already
+    expect_code 0 o restore --no-snapshot --yes "$@"
+    o restore --accept >/dev/null 2>&1 # it may be over already
 }
 write() {
     run db "for f in /data/a/word /data/other /files/word /sub/word /single; do echo $1 >\$f; done" &&
@@ -50,26 +50,26 @@ expect_match "a useless copy" snapshot.copy_same_node "$(o status)"
 
 echo "one path"
 write two
-expect_code 0 o app rollback db --snapshot one --path /data/a/ --dry-run
+expect_code 0 o restore db --from one --no-snapshot --no-binds --yes --path /data/a/ --dry-run
 expect_match "the plan" "a in volume shop_db on node m1" "$out"
-expect_code 1 o app rollback db --snapshot one --path /data/none
+expect_code 1 o restore db --from one --no-snapshot --no-binds --yes --path /data/none
 expect_match "a missing path" 'does not have "none"' "$out"
 for path in data /data/../etc /etc/passwd /files/word; do
-    ! o app rollback db --snapshot one --path $path 2>/dev/null || fail "$path was restored"
+    ! o restore db --from one --no-snapshot --no-binds --yes --path $path 2>/dev/null || fail "$path was restored"
 done
-expect_code 5 o app rollback shop none --snapshot one
+expect_code 5 o restore shop none --from one --no-snapshot --no-binds --yes
 expect "nothing has changed" "two two two two two two" "$(words)"
-restore db --snapshot one --path /data/a
+restore db --from one --no-binds --path /data/a
 expect "its owner" 7:8 "$(run db 'stat -c %u:%g /data/a')"
-restore db --snapshot one --path /sub/word --binds
+restore db --from one --path /sub/word
 expect "two paths" "one two two one two two" "$(words)"
 
 echo "one service"
 cache=$(o ps -q cache)
-restore shop db --snapshot one
+restore shop db --from one --no-binds
 expect_match "what stays" "host path $PWD/files is left unchanged" "$out"
 expect "its volume" "one one two one two two" "$(words)"
-restore db --snapshot one --binds
+restore db --from one
 expect "its bind mounts" "one one one one one two" "$(words)"
 expect "the other service" "$cache two" "$(o ps -q cache) $(cat ../outside/word)"
 
@@ -77,11 +77,11 @@ echo "the agent is killed during a restore"
 is_idle() { o why >"$test_dir/why" && ! grep 'in progress\|being undone' "$test_dir/why" && run db true && run cache true; }
 for ((i = 0; i < ${ORLOP_RESTORE_KILLS:-2}; i++)); do
     write two
-    expect_code 0 o app rollback -d db --snapshot one --binds
+    expect_code 0 o restore -d db --from one --no-snapshot --yes
     nap "0.0$((RANDOM % 10))"
     kill -9 "$(as 1 holder agent)"
     wait_until 60 is_idle || fail "round $i: $(cat "$test_dir/why")"
-    o app rollback --accept >/dev/null 2>&1
+    o restore --accept >/dev/null 2>&1
     expect_match "round $i: all or nothing" '^((one ){5}|(two ){5})two$' "$(words)"
 done
 
@@ -96,8 +96,8 @@ expect_code 0 o snapshot verify one
 expect_match "the result" "db: healthy" "$out"
 ! o status | grep verify_failed || fail "the problem stays"
 expect "the clones are gone" shop "$(o app ls -q)"
-expect_code 6 o app rollback --snapshot bad --binds
-expect_code 0 o app rollback --undo
+expect_code 6 o restore --from bad --no-snapshot --yes
+expect_code 0 o restore --undo
 expect "undone" "three three three three three three" "$(words)"
 is_tidy() { ! compgen -G '.orlop-*'; }
 wait_until 60 is_tidy || fail "work directories stay: $(ls -A)"
@@ -118,7 +118,7 @@ echo "a move with bind mounts"
 expect_code 0 o up --wait
 expect_match "not requested" "unless you add --binds" "$(o move db m2 2>&1)"
 expect_code 0 o move --binds db m2
-o app rollback --accept >/dev/null 2>&1
+o restore --accept >/dev/null 2>&1
 expect "moved" "three three three three three three" "$(words)"
 write four
 expect "each node's files" "three four" "$(cat single "$test_dir/host2/shop/single" | xargs)"
@@ -128,11 +128,11 @@ expect_match "no overwriting" "has data already" "$out"
 
 echo "a rollback does not undo the move of a service that has only a bind mount"
 echo 'services: {a: {image: busybox, command: [sleep, 1d], stop_signal: SIGKILL, volumes: ["./solo:/solo"]}}' >solo.yaml
-for step in up "snapshot create --name solo" "move --binds a m2" "app rollback --snapshot solo" "down" up; do
+for step in up "snapshot create --name solo" "move --binds a m2" "restore --from solo --no-snapshot --no-binds --yes" "down" up; do
     read -ra command <<<"$step"
     expect_code 0 o -p solo -f solo.yaml "${command[@]}"
-    o app rollback solo --accept >/dev/null 2>&1
-    [ "$step" != "app rollback --snapshot solo" ] || expect "after the rollback" m2 "$(o -p solo ps --format '{{.Node}}')"
+    o restore solo --accept >/dev/null 2>&1
+    [ "$step" != "restore --from solo --no-snapshot --no-binds --yes" ] || expect "after the rollback" m2 "$(o -p solo ps --format '{{.Node}}')"
 done
 expect "after down and up" m2 "$(o -p solo ps --format '{{.Node}}')"
 

@@ -55,6 +55,6 @@ expect_empty "nobody has taken it for sick, or paused" eval "orlop events --sinc
 machine_kill 2
 is_away() { orlop snapshot ls | grep -Eq '^round-1 .* away +none$'; }
 wait_until 60 is_away || fail "ls: $(orlop snapshot ls)"
-expect_code 1 orlop app rollback ledger --snapshot round-1
+expect_code 1 orlop restore ledger --from round-1 --no-snapshot --yes
 expect_match "its node is down" 'has volume ledger_data on node m2, which is down: start that node' "$out"
 expect_empty "nothing half there" eval "orlop snapshot ls -q | grep -Ev '^(round|ledger-removed)-'"

@@ -49,18 +49,18 @@ expect_code 1 orlop snapshot create --name one
 expect_code 1 orlop snapshot create --name ../one
 command -v criu >/dev/null || expect_code 1 orlop snapshot create --memory
 expect_code 5 orlop snapshot create nobody
-expect_code 5 orlop app rollback --snapshot none
+expect_code 5 orlop restore --from none --no-snapshot --yes
 mark 2 a b
 of_b=$(orlop snapshot create t-b-1 2>/dev/null)
 expect_match "a name of its own" '^t-b-[0-9]{8}-[0-9]{6}$' "$of_b"
 VERSION=2 expect_code 0 orlop up
 mark 3 a b
-expect_code 0 orlop app rollback --snapshot "$of_b"
+expect_code 0 orlop restore --from "$of_b" --no-snapshot --yes
 expect "one service" "3 3 3 2 2 2, 2" "$(marks), $(version)"
-expect_code 0 orlop app rollback --snapshot one
+expect_code 0 orlop restore --from one --no-snapshot --yes
 expect "all, with the revision" "1 1 1 1 1 1, 1" "$(marks), $(version)"
 expect_code 0 orlop down -v
-expect_code 0 env -C / "$ORLOP_BUILD/cli/orlop" app rollback --snapshot one
+expect_code 0 env -C / "$ORLOP_BUILD/cli/orlop" restore --from one --no-snapshot --yes
 expect "after down -v" "1 1 1 1 1 1" "$(marks)"
 
 echo "what does not come to run is undone"
@@ -71,13 +71,13 @@ expect_code 0 orlop snapshot create --name broken
 sed -i '/healthcheck/d' compose.yaml
 VERSION=4 expect_code 0 orlop up
 mark 4 a b
-expect_code 6 orlop app rollback --snapshot broken --wait-timeout 1
+expect_code 6 orlop restore --from broken --no-snapshot --yes --wait-timeout 1
 expect_match "the way out" "orlop (restore t --undo|why t)" "$out"
 is_kept() { orlop why t | grep -q 'files from before the rollback are kept'; }
 wait_until 30 is_kept || fail "why: $(orlop why t)"
-expect_code 1 orlop app rollback --snapshot one
+expect_code 1 orlop restore --from one --no-snapshot --yes
 expect_match "not on top of it" 'did not start successfully' "$out"
-expect_code 0 orlop app rollback --undo
+expect_code 0 orlop restore --undo
 expect "undone" "4 4 4 4 4 4, 4" "$(marks), $(version)"
 is_given_up() { [[ $(orlop why t) == *'its last rollback was aborted: by `orlop restore --undo`'* ]]; }
 wait_until 30 is_given_up || fail "why: $(orlop why t)"
@@ -114,7 +114,7 @@ expect_code 0 orlop snapshot create --name hooked
 has_run after || fail "no after-hook"
 frozen() { node_cgroups \( -name freezer.state -o -name cgroup.freeze \) -exec cat {} + | grep -c 'FROZEN\|^1'; }
 expect "b stays paused, a goes on" 1 "$(frozen)"
-expect_code 0 orlop app rollback --snapshot hooked
+expect_code 0 orlop restore --from hooked --no-snapshot --yes
 expect "between the hooks" "4 before 4 4 4 4" "$(marks)"
 
 echo "a schedule"
@@ -153,7 +153,7 @@ expect_code 0 orlop tenant create acme --isolation container ${quotas:+--disk 64
 expect_code 0 acme up
 acme exec -T a sh -c 'yes | head -c 25000000 >/named/large'
 expect_empty "it sees no other's" acme snapshot ls -q
-expect_code 5 acme app rollback --snapshot one
+expect_code 5 acme restore --from one --no-snapshot --yes
 expect_code 5 acme snapshot rm one
 expect_code 5 acme snapshot export one "$test_dir/file"
 expect_code 0 acme snapshot create --name one
@@ -172,11 +172,11 @@ wait_until 30 is_freed || fail "what no snapshot has stays: $(stored_mib) MiB"
 exec {slow}>&-
 ! wait $importer || fail "a file without its end was taken"
 expect_code 0 acme snapshot import "$test_dir/file"
-expect_code 0 acme app rollback --snapshot one
+expect_code 0 acme restore --from one --no-snapshot --yes
 expect "its own is back" 25000000 "$(acme exec -T a stat -c %s /named/large)"
 acme exec -T a rm /named/large
-acme app rollback --accept >/dev/null 2>&1 # it may be over already
-expect_code 0 acme app rollback a --snapshot one --path /named/large
+acme restore --accept >/dev/null 2>&1 # it may be over already
+expect_code 0 acme restore a --from one --no-snapshot --yes --path /named/large
 expect "one path is back" 25000000 "$(acme exec -T a stat -c %s /named/large)"
 if [ -n "$quotas" ]; then
     expect_code 1 acme exec -T a sh -c 'yes | head -c 25000000 >/named/more' # what has come back counts
@@ -214,7 +214,7 @@ expect_code 0 orlop tenant create aside --isolation container
 expect_code 0 aside up
 expect_code 0 aside exec -T a touch /v/broken
 expect_code 0 aside snapshot create --name broken
-expect_code 0 aside app rollback --snapshot broken -d
+expect_code 0 aside restore --from broken --no-snapshot --yes -d
 expect_code 1 orlop --tenant aside volume rm t_one
 expect_match "it counts" 'kept for the rollback' "$out"
 wait_until 30 aside down -v >/dev/null 2>&1 || fail "down during a rollback"
@@ -254,7 +254,7 @@ took() {
 all() { echo "$1 $1 $1 $1 $1 $1"; }
 mark 0 a b
 took orlop snapshot create --name k0 && create_ms=$ms
-took orlop app rollback --snapshot k0 && rollback_ms=$((ms > 600 ? ms - 500 : ms)) # its last half second it only watches
+took orlop restore --from k0 --no-snapshot --yes && rollback_ms=$((ms > 600 ? ms - 500 : ms)) # its last half second it only watches
 kept=0 missed=0
 for ((i = 1; i <= ${ORLOP_SNAPSHOT_KILLS:-8}; i++)); do
     mark $i a b
@@ -264,7 +264,7 @@ for ((i = 1; i <= ${ORLOP_SNAPSHOT_KILLS:-8}; i++)); do
         expect "round $i, $victim: the app's files" "$(all $i)" "$(marks)"
         if orlop snapshot inspect "k$i" >/dev/null 2>&1; then kept=$i; else [ $code != 0 ] || fail "round $i, $victim: it is not there"; fi
     else
-        hit "$rollback_ms" orlop app rollback --snapshot "k$kept"
+        hit "$rollback_ms" orlop restore --from "k$kept" --no-snapshot --yes
         now=$(marks)
         [ "$now" = "$(all $kept)" ] || { [ $code != 0 ] && [ "$now" = "$(all $i)" ]; } || fail "round $i, $victim: $now is neither $kept nor $i"
     fi

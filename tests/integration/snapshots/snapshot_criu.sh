@@ -150,7 +150,7 @@ expect_code 0 orlop snapshot create --memory --name three
 [[ $out != *tmpfs* ]] || fail "its tmpfs is said to be left out: $out"
 counts_to 4
 ask_redis "SET key later" +OK
-expect_code 0 orlop app rollback --snapshot three
+expect_code 0 orlop restore --from three --no-snapshot --yes
 expect_match "it says so" 't-count-1 resumed from saved memory' "$out"
 is_at 3 || fail "its tmpfs has $(inside cat /tmp/n)"
 counts_to 4
@@ -174,7 +174,7 @@ expect_code 0 orlop snapshot copy five s3:store
 expect_match "a store gets no memory" 'not included: the memory' "$out"
 expect_code 0 orlop stop count
 expect_match "its own exit code" 'xited \(7\)' "$(orlop ps -a count)"
-expect_code 0 orlop app rollback --snapshot five
+expect_code 0 orlop restore --from five --no-snapshot --yes
 counts_to 6
 has_lasted
 kill_role keeper
@@ -184,12 +184,12 @@ wait_until 30 has_exited || fail "its end behind a new keeper: $(orlop ps -a cou
 
 echo "what cannot be loaded starts from its files"
 SIBLINGS=1 expect_code 0 orlop up sibling
-expect_code 0 orlop app rollback --snapshot five
+expect_code 0 orlop restore --from five --no-snapshot --yes
 expect_match "a sibling by now" 't-count-1 restarted from its files: t-sibling-1 can write its volume' "$out"
 has_lasted
 no_sibling
 touch "$test_dir/at/post-restore"
-expect_code 0 orlop app rollback --snapshot five
+expect_code 0 orlop restore --from five --no-snapshot --yes
 expect_match "it says so" 't-count-1 restarted from its files: criu failed: Script .*step exited' "$out"
 begins_anew
 rm "$test_dir/at/post-restore"
@@ -197,7 +197,7 @@ mkfifo "$test_dir/at/post-restore"
 for role in agent keeper; do
     has_lasted
     rm -f "$test_dir/waits"
-    orlop app rollback --snapshot five >"$test_dir/said" 2>&1 &
+    orlop restore --from five --no-snapshot --yes >"$test_dir/said" 2>&1 &
     client=$!
     wait_until 30 test -s "$test_dir/waits" || fail "criu does not come to its end"
     # The keeper's child stands still, and so does not end by itself: the next ones must not take it for the container.

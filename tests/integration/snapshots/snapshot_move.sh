@@ -85,7 +85,7 @@ expect_code 0 orlop node activate m2
 expect_code 0 acme move a m2
 expect "whose it is there" 1 "$(disk 2 python3 -c 'import glob, os
 print(sum("trusted.orlop.tenant" in os.listxattr(f) for f in glob.glob("images/blobs/sha256/*")))')"
-acme app rollback --accept >/dev/null 2>&1 # or it has run long enough already
+acme restore --accept >/dev/null 2>&1 # or it has run long enough already
 expect_code 0 acme down -t 0
 
 echo "a move under writes, from a disk without room for a snapshot"

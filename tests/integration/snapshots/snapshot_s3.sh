@@ -97,5 +97,5 @@ s3_curl "$S3_BUCKET/$(basename "$S3_DIR/$S3_BUCKET/$good".*.snapshot)" -o object
 expect_match "without the keys" "restore that cluster's state backup" "$(orlop snapshot import object 2>&1)"
 expect_code 0 orlop restore state.backup
 wait_until 60 orlop snapshot import --foreign --name back object || fail "import: $(orlop snapshot import object 2>&1)"
-expect_code 0 orlop app rollback --snapshot back
+expect_code 0 orlop restore --from back --no-snapshot --yes
 wait_until 60 orlop exec -T db grep -x saved /data/word || fail "the data is not back" # scheduled snapshots pause it

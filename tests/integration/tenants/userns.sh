@@ -66,7 +66,7 @@ expect "cp into it" "0:0 70:71" "$(owners "$data"/{copied,filled/file})"
 expect_match "cp out of it" " 5/6 " "$(orlop cp main:/data/b - | tar tv --numeric-owner)"
 expect_code 0 orlop snapshot create --name before
 inside main 'rm /data/b /etc/b' >/dev/null
-expect_code 0 orlop app rollback --snapshot before
+expect_code 0 orlop restore --from before --no-snapshot --no-binds --yes
 expect "after a rollback" "5:6 5:6" "$(inside main 'stat -c %u:%g /data/b /etc/b')"
 expect_code 0 orlop commit main committed
 expect "a volume filled from a committed image" 5:6 "$(image=committed once 'userns_mode: auto, volumes: [seeded:/etc]' stat -c %u:%g /etc/b)"

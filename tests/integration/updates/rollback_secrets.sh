@@ -31,7 +31,7 @@ expect_empty "warnings when no value changes" warned
 
 expect_code 0 orlop snapshot create --name before
 expect_code 0 orlop up
-expect_code 0 orlop app rollback --snapshot before
+expect_code 0 orlop restore --from before --no-snapshot --yes
 expect "warnings with a snapshot" "secret password,config settings" "$(warned)"
 
 echo "== a restore or rollback of one service leaves the secrets, configs and volumes of the others"

@@ -43,7 +43,7 @@ compare_state() {
 roll_back() {
     local options=() directories=(named anonymous layer)
     ! since 0.4.0 || options=(--binds) directories+=(bound)
-    expect_code 0 orlop app rollback --snapshot "$1" "${options[@]}"
+    expect_code 0 orlop restore --from "$1" --no-snapshot --yes "${options[@]}"
     compare_data "${directories[@]}"
 }
 # A state backup has no images or volumes.
@@ -107,7 +107,7 @@ case_exported_containers() { for_releases 0.2.0 import_container; }
 restore_cluster() {
     rm -r bound
     node_start
-    expect_code 0 orlop backup restore --yes --passphrase-file passphrase "$project/repository"
+    expect_code 0 orlop restore --cluster --yes --passphrase-file passphrase "$project/repository"
     compare_state
     compare_data named anonymous bound
     [ "$version" != 0.4.0 ] || adopt_repository

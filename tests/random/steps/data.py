@@ -26,7 +26,7 @@ async def reset(world: World, line: str, stores: list[str], saved: float = -inf)
     return command
 
 
-async def restore(world: World, copy: Copy, scope: str, older_form: bool = False) -> Command:
+async def restore(world: World, copy: Copy, scope: str) -> Command:
     before = Copy("", world.clock.now(), world.latest, world.circumstances())
     world.span("restore", "repair")
     for name in copy.circumstances:
@@ -38,10 +38,8 @@ async def restore(world: World, copy: Copy, scope: str, older_form: bool = False
         world.history.deployed |= app.with_password_of(world.history.deployed, copy.release)
     if scope != "app":
         world.latest = latest  # db may keep its old revision until the next deployment
-    line = f"app rollback --binds --{'backup' if copy.source.isdigit() else 'snapshot'}" if older_form else "restore --from"
-    volume = f"{app.NAME}_data" if older_form else f"volume:{app.NAME}_data"
-    selection = {"app": "", "db": "db", "volume": volume, "path": "db --path /data/rows"}[scope]
-    command = await reset(world, f"{line} {copy.source} {app.NAME} {selection}", world.stores if scope == "app" else ["db"], copy.start)
+    selection = {"app": "", "db": "db", "volume": f"volume:{app.NAME}_data", "path": "db --path /data/rows"}[scope]
+    command = await reset(world, f"restore --from {copy.source} {app.NAME} {selection}", world.stores if scope == "app" else ["db"], copy.start)
     for node, store in re.findall(r"node m(\d) is unreachable, but (\w+) may still be serving", command.output):
         world.history.divergences.append(Divergence(command.start, inf, store, int(node)))
     kept = re.search(r"to get the replaced data back, .* --from ([\w-]+)", command.output)
@@ -61,10 +59,10 @@ async def snapshot(world: World, copy: str) -> None:
             await world.orlop(f"snapshot copy {name} {copy}")
 
 
-@step("restore, app rollback", needs="snapshot !staged !stopped", weight=3, share=0.8, sets="restored", scope=SCOPES, form="new new new old")
-async def restore_snapshot(world: World, scope: str, form: str) -> None:
+@step("restore", needs="snapshot !staged !stopped", weight=3, share=0.8, sets="restored", scope=SCOPES)
+async def restore_snapshot(world: World, scope: str) -> None:
     if world.snapshots:
-        await restore(world, world.snapshots[-1], scope, form == "old")
+        await restore(world, world.snapshots[-1], scope)
 
 
 @step("restore", needs="snapshot !staged !stopped", sets="restored", scope=SCOPES)
@@ -116,10 +114,10 @@ async def backup(world: World) -> None:
         world.backups.append(Copy(match[1], command.start, world.latest, world.circumstances()))
 
 
-@step("restore, app rollback", needs="backup !staged !stopped", weight=2, share=0.7, sets="restored", scope=SCOPES, form="new new new old")
-async def restore_backup(world: World, scope: str, form: str) -> None:
+@step("restore", needs="backup !staged !stopped", weight=2, share=0.7, sets="restored", scope=SCOPES)
+async def restore_backup(world: World, scope: str) -> None:
     if world.backups:
-        await restore(world, world.backups[-1], scope, form == "old")
+        await restore(world, world.backups[-1], scope)
 
 
 @step("backup prune", needs="backup", weight=1.5, share=0.5)

@@ -473,16 +473,6 @@ static void test_no_heartbeat_waits_for_the_kernels_routes(void **state) {
     uv_sem_destroy(&w.kernel);
 }
 
-static void test_standby_support_follows_the_keeper(void **state) {
-    (void) state;
-    UNTIL(w.s[1].hellos && !w.core.jobs);
-    assert_true(w.s[1].standby);
-    asession_set_keeper_lease_support(w.session, false);
-    UNTIL(!w.s[1].standby);
-    asession_set_keeper_lease_support(w.session, true);
-    UNTIL(w.s[1].standby);
-}
-
 /* A tenant's statuses change as often as it likes, and a node that says too much loses its session. */
 static void test_a_tenant_has_a_share_of_what_the_node_says(void **state) {
     static char loud[] = "loud@app", quiet[] = "quiet@app", own[] = "app";
@@ -553,7 +543,6 @@ int main(void) {
         TEST(test_no_lease_before_the_set_is_stored),
         TEST(test_a_late_end_of_a_stream_is_its_own),
         TEST(test_no_heartbeat_waits_for_the_kernels_routes),
-        TEST(test_standby_support_follows_the_keeper),
         TEST(test_members_are_kept_and_followed),
         TEST(test_renewal_continues_without_a_removed_scheduler),
         TEST(test_renewal_continues_without_a_lost_scheduler),

@@ -138,7 +138,7 @@ static void test_places(void **state) {
     assert_true(has("images --format ", "json"));
     assert_true(has("compose p", "ps"));
     assert_true(has_files("up -f "));
-    assert_true(has_files("backup "));
+    assert_true(has_files("backup state "));
     assert_false(has_files("up --scale "));
     assert_false(has_files("ps "));
     assert_true(has_files("exec web "));

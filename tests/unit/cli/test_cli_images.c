@@ -126,20 +126,17 @@ static void test_nothing_is_read_behind_a_short_digest(void **state) {
 }
 
 static void test_only_what_is_surely_meant_is_pruned(void **state) {
-    Orlop__ImageInfo other = {.digest = "other"},
-                     disputed = {.digest = "disputed", .disputed = true}, sure = {.digest = "sure"},
-                     *rows[] = {&other, &disputed, &sure};
-    const Orlop__ImageListAnswer all = {.images = rows, .n_images = 3},
-                                 meant = {.images = rows + 1, .n_images = 2};
+    Orlop__ImageInfo disputed = {.digest = "disputed", .disputed = true}, sure = {.digest = "sure"},
+                     *rows[] = {&disputed, &sure};
+    const Orlop__ImageListAnswer meant = {.images = rows, .n_images = 2};
     Orlop__ImagePruneRequest q = ORLOP__IMAGE_PRUNE_REQUEST__INIT;
     struct arena a;
     (void) state;
     arena_init(&a, 1 << 20);
-    image_filter_fill_prune_request(&all, &meant, &a, &q);
+    image_filter_fill_prune_request(&meant, &a, &q);
     assert_true(q.filtered);
     assert_int_equal(q.n_only, 1);
     assert_string_equal(q.only[0], "sure");
-    assert_int_equal(q.n_keep, 2);
     arena_fini(&a);
 }
 

@@ -179,8 +179,6 @@ static void test_life_is_blocked_by_other_replicas_only_while_queued(void **stat
     assert_string_equal(lifecycle_blocker(VERB(STOP), &s, &t, old), "");
     t.task = other;
     assert_string_equal(lifecycle_blocker(VERB(RESTART), &s, &t, old), "");
-    t.unknown = down; /* from a scheduler of 0.3.0 */
-    assert_string_equal(lifecycle_blocker(VERB(STOP), &s, &t, old), down);
 }
 
 static void test_life_says_what_it_waits_for(void **state) {
@@ -196,8 +194,6 @@ static void test_life_says_what_it_waits_for(void **state) {
     t.task = old;
     assert_string_equal(lifecycle_wait_reason(VERB(RESTART), &s, &t, old), pace);
     assert_string_equal(lifecycle_blocker(VERB(RESTART), &s, &t, old), "");
-    s.settled = true; /* the planner has nothing left to do */
-    assert_string_not_equal(lifecycle_blocker(VERB(RESTART), &s, &t, old), "");
     t.want = ORLOP__WANT__WANT_STOP;
     assert_string_equal(lifecycle_wait_reason(VERB(STOP), &s, &t, old), "waiting for it to exit");
 }

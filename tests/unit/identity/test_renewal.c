@@ -57,7 +57,7 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint
         m.cert = cert;
         f->signed_for++;
     }
-    m.time_unix_ms = f->scheduler_ms;
+    m.time_unix_ms = f->scheduler_ms ? f->scheduler_ms : clock_unix_ms();
     m.ca = ca.name;
     m.cas = f->signs->cert;
     m.role = (char *) (uintptr_t) "node";

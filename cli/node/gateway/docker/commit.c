@@ -336,7 +336,7 @@ static void merge_body_config(json_t *config, json_t *body) {
 /* Records the source container in the same fields as Docker. */
 static void record_source_container(json_t *doc, const Orlop__TaskInfo *t) {
     create_set(doc, "parent", json_string(t->image_digest));
-    create_set(doc, "container", json_string(container_id(t->container, t->task)));
+    create_set(doc, "container", json_string(t->container));
     create_set(doc, "container_config", json_pack("{s:s}", "Image", t->image));
 }
 

@@ -75,9 +75,7 @@ static void generate_app_name(const char *from, char ret[static CHECK_NAME_MAX +
 static void respond_created(struct call *c) {
     const struct new *n = c->data;
     const Orlop__TaskInfo *t = n->made->info;
-    call_respond(c, 201,
-                 json_pack("{s:s, s:O}", "Id", container_id(t->container, t->task), "Warnings",
-                           c->warnings));
+    call_respond(c, 201, json_pack("{s:s, s:O}", "Id", t->container, "Warnings", c->warnings));
 }
 
 static void inspect_created(struct call *c) {
@@ -192,7 +190,7 @@ static void validate_and_convert_to_app(struct call *c) {
         call_refuse(c, 409,
                     "Conflict. The container name \"/%s\" is already in use by container \"%s\". "
                     "You have to remove (or rename) that container to be able to reuse that name.",
-                    n->name, container_id(t->container, t->task));
+                    n->name, t->container);
         return;
     }
     if (!n->image || n->image->remote ||

@@ -492,7 +492,7 @@ static void attach_to_logs(struct call *c, bool follow) {
 static struct console *find_attached_console(struct orlop *o, const Orlop__TaskInfo *t) {
     list_each (it, &o->consoles) {
         struct console *k = list_entry(it, struct console, link);
-        if (str_eq(k->container, container_id(t->container, t->task))) return k;
+        if (str_eq(k->container, t->container)) return k;
     }
     return NULL;
 }
@@ -510,7 +510,7 @@ static void attach(struct call *c) {
         return;
     }
     k->raw = k->tty = k->found->spec && k->found->spec->tty;
-    k->container = need(mem_strdup(container_id(t->container, t->task)));
+    k->container = need(mem_strdup(t->container));
     list_add_tail(&c->orlop->consoles, &k->link);
     upgrade(c);
     if (runs) {
@@ -527,7 +527,7 @@ Orlop__Client docker_claim_waiting_attach(struct orlop *o, const Orlop__TaskInfo
                                           const Orlop__Service *spec) {
     list_each (it, &o->consoles) {
         struct console *k = list_entry(it, struct console, link);
-        if (!k->waits || !str_eq(k->container, container_id(t->container, t->task))) continue;
+        if (!k->waits || !str_eq(k->container, t->container)) continue;
         k->expected = true;
         return k->streams[0] && spec && spec->stdin_open ? ORLOP__CLIENT__CLIENT_WRITES
                                                          : ORLOP__CLIENT__CLIENT_READS;

@@ -20,7 +20,7 @@ static bool matches_name_filter(const json_t *f, const Orlop__TaskInfo *t) {
 }
 
 static bool matches_id_filter(const json_t *f, const Orlop__TaskInfo *t) {
-    return endpoint_filter_matches_prefix(f, "id", container_id(t->container, t->task));
+    return endpoint_filter_matches_prefix(f, "id", t->container);
 }
 
 static bool matches_label_filter(const json_t *f, const Orlop__TaskInfo *t) {

@@ -119,7 +119,7 @@ static void container_removed(struct call *c) {
     const Orlop__TaskInfo *t = current_task(p);
     for (size_t i = 0; !p->why.code && p->usage && i < p->usage->n_tasks; i++)
         if (str_eq(p->usage->tasks[i]->task, t->task)) p->bytes += p->usage->tasks[i]->root_bytes;
-    if (record_removal(c, container_id(t->container, t->task))) prune_next_container(c);
+    if (record_removal(c, t->container)) prune_next_container(c);
 }
 
 static void remove_standalone_app(struct call *c) {
@@ -281,8 +281,7 @@ static void remove_images(struct call *c) {
                             all->images[i]->created_unix_ms))
             matching.images[matching.n_images++] = all->images[i];
     (void) json_object_del(p->filters, "dangling"); /* each node evaluates this filter */
-    if (json_object_size(p->filters))
-        image_filter_fill_prune_request(all, &matching, &c->arena, &q);
+    if (json_object_size(p->filters)) image_filter_fill_prune_request(&matching, &c->arena, &q);
     call_request(c, ORLOP__METHOD__IMAGE_PRUNE, &q, &p->image_removal);
     call_then(c, images_removed);
 }

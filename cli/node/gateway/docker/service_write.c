@@ -27,7 +27,6 @@ struct deployment {
     const Orlop__NetworkListAnswer *networks;
     const Orlop__AppApplyAnswer *applied;
     const Orlop__WriteAnswer *written;
-    struct err rollback_error;
     char **warnings;
     size_t n_warnings;
 };
@@ -200,19 +199,6 @@ static void scale_compose_service(struct call *c) {
     call_then(c, respond_applied);
 }
 
-static void on_rollback_response(struct call *c) {
-    struct deployment *d = deployment_of(c);
-    const int code = d->rollback_error.code;
-    if (code == -ENOSYS || code == -EPERM) { /* schedulers up to 0.5 lack the method */
-        d->app = ((struct services *) c->data)->previous->app;
-        apply_app(c);
-    } else if (code) {
-        call_fail(c, &d->rollback_error);
-    } else {
-        respond_applied(c);
-    }
-}
-
 /* As in Swarm, the target is the service's PreviousSpec, so a second rollback undoes the first. */
 static void apply_previous_spec(struct call *c) {
     const struct services *s = c->data;
@@ -230,8 +216,8 @@ static void apply_previous_spec(struct call *c) {
     q.n_services = 1;
     q.to = s->previous->revision;
     q.revision = d->before->of->revision;
-    call_try(c, ORLOP__HISTORY_METHOD__APP_ROLLBACK, &q, &d->applied, &d->rollback_error);
-    call_then(c, on_rollback_response);
+    call_request(c, ORLOP__HISTORY_METHOD__APP_ROLLBACK, &q, &d->applied);
+    call_then(c, respond_applied);
 }
 
 static void roll_back(struct call *c) {

@@ -171,8 +171,7 @@ static json_t *stats_of(const struct live *l) {
     json_t *j = need(json_pack(
         "{s:o, s:o, s:o, s:s, s:{s:I}, s:o, s:o, s:{s:I, s:I, s:{}}}", "read",
         docker_json_timestamp(l->now_ms), "preread", docker_json_timestamp(l->before_ms), "name",
-        json_sprintf("/%s", l->name), "id",
-        container_id(l->found->info->container, l->found->info->task), "pids_stats", "current",
+        json_sprintf("/%s", l->name), "id", l->found->info->container, "pids_stats", "current",
         (json_int_t) u->pids, "cpu_stats", render_cpu_stats(l, &l->now), "precpu_stats",
         render_cpu_stats(l, &l->before), "memory_stats", "usage", (json_int_t) u->memory_bytes,
         "limit", (json_int_t) u->memory_limit_bytes, "stats"));

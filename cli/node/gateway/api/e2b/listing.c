@@ -100,20 +100,6 @@ static int read_time_filter(const char *text, int64_t *ret_ms, struct err *err) 
     return 0;
 }
 
-static bool has_metadata_pair(const Orlop__SandboxSettings *s, const char *key, const char *value) {
-    for (size_t i = 0; s && i < s->n_metadata; i++)
-        if (str_eq(s->metadata[i]->key, key)) return str_eq(s->metadata[i]->value, value);
-    return false;
-}
-
-static bool matches_filter(const struct filter *f, const Orlop__SandboxInfo *m) {
-    for (size_t i = 0; i < f->n_metadata; i++)
-        if (!has_metadata_pair(m->settings, f->metadata[i].key, f->metadata[i].value)) return false;
-    return (str_empty(f->states) || http_auth_list_contains(f->states, e2b_state(m))) &&
-           (str_empty(f->template) || str_eq(f->template, m->template_)) &&
-           m->created_unix_ms >= f->after_ms;
-}
-
 static json_t *describe_sandbox(const struct page *p, const void *row) {
     return e2b_sandbox_json(row, p->domain);
 }
@@ -169,7 +155,7 @@ int e2b_read_sandbox_page(struct call *c, Orlop__SandboxPage **ret, struct err *
     return 0;
 }
 
-/* A leader of 0.5 ignores the page and sends everything, so it is selected here again. */
+/* The leader has selected the page. Only a `state` filter that names no known state cannot be passed to it. */
 void e2b_list_sandboxes(struct call *c, const Orlop__SandboxInfoList *all, const char *domain) {
     struct page p = {.domain = domain, .describe = describe_sandbox};
     struct filter f;
@@ -183,7 +169,8 @@ void e2b_list_sandboxes(struct call *c, const Orlop__SandboxInfoList *all, const
     p.items = need(mem_array(all->n_sandboxes + 1, sizeof *p.items));
     for (size_t i = 0; i < all->n_sandboxes; i++) {
         const Orlop__SandboxInfo *m = all->sandboxes[i];
-        if (matches_filter(&f, m)) add_item(&p, m->created_unix_ms, m->id, m);
+        if (str_empty(f.states) || http_auth_list_contains(f.states, e2b_state(m)))
+            add_item(&p, m->created_unix_ms, m->id, m);
     }
     respond_with_page(c, &p, is_paginated(c));
     mem_free(p.items);
