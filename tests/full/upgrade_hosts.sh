@@ -75,7 +75,6 @@ done
 expect_code 0 laptop sh install.sh orlop-client-*.tar.gz
 expect_code 0 o node upgrade
 for m in 1 2 3; do expect_output 0 "^scheduler +$(orlop version | awk '$1 == "orlop" {print $2}')$" on $m /usr/local/bin/orlop version; done
-eventually '^no such source|^NAME|^APP' o source ls # needs the new state version
 wait_until 120 has_responses $(($(wc -l <"$test_dir/responses") + 1200)) || fail "the clients have stopped"
 touch "$test_dir/stop"
 wait "${clients[@]}"

@@ -1,10 +1,9 @@
 #!/bin/bash
-# Sandboxes and templates of 0.5.0 keep their files after an upgrade, and get the new features. After a change of the guest
+# Sandboxes and templates of the previous release keep their files after an upgrade. After a change of the guest
 # kernel, Orlop warms a template again by itself.
 # shellcheck source=tests/lib/older.sh
 . "$(dirname "$0")/../lib/older.sh"
-older_version=0.5.0 build_older
-nice ninja --quiet -C "$ORLOP_OLDER" runtime/all || exit 1 # the programs of micro-VMs
+build_older
 ORLOP_TEST_PATIENCE=${ORLOP_TEST_PATIENCE:-2}
 # shellcheck source=tests/lib/cluster.sh
 . "$(dirname "$0")/../lib/cluster.sh"
@@ -31,8 +30,6 @@ expect_file() { # TEMPLATE FILE CONTENT
 
 orlop_build[1]=$ORLOP_OLDER orlop_build[2]=$ORLOP_OLDER
 cluster_new 2 1
-# 0.5.0 starts no micro-VM if the loader's cache leads out of the default directories. This hides it until the machines restart.
-for m in 1 2; do expect_code 0 on $m mount --bind /dev/null /etc/ld.so.cache; done
 expect_code 0 o image import "$images/base.tar" base
 expect_code 0 o tenant create acme --disk 10g
 expect_code 0 acme sandbox template create base --image base --memory 192m --disk 64m
@@ -46,7 +43,7 @@ expect_code 0 acme sandbox pause "$paused"
 
 echo "== the upgrade"
 restart_with "$ORLOP_BUILD"
-wait_until 60 o tenant update acme --keep-sandboxes yes || fail "the new options stay unavailable"
+wait_until 60 o tenant update acme --keep-sandboxes yes || fail "tenant update"
 eventually '^2$' acme sandbox ls --format '{{.Copies}}'
 expect_code 0 acme sandbox resume "$paused"
 expect "the paused sandbox's file" paused "$(acme sandbox exec "$paused" cat word)"

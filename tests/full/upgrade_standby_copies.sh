@@ -1,9 +1,9 @@
 #!/bin/bash
-# A standby of release 0.5.0 gets copies and can take over at every stage of an upgrade, in either direction between the releases.
-# Copies become differences once both of its nodes are upgraded.
+# A standby of the previous release gets copies and can take over at every stage of an upgrade, in either direction between the releases.
+# Copies between them are differences.
 # shellcheck source=tests/lib/older.sh
 . "$(dirname "$0")/../lib/older.sh"
-older_version=0.5.0 build_older
+build_older
 # shellcheck source=tests/lib/cluster.sh
 . "$(dirname "$0")/../lib/cluster.sh"
 # shellcheck source=tests/lib/standby.sh
@@ -57,7 +57,7 @@ case_mixed_nodes_with_a_new_scheduler() {
     boot_upgraded 1
     fail_over_both_ways new-scheduler
     change_each_chunk
-    [ "$copy_kib" -gt 4096 ] || fail "an old standby received only $copy_kib KiB"
+    [ "$copy_kib" -lt 2048 ] || fail "a standby of the previous release received $copy_kib KiB for 128 changed bytes"
 }
 
 case_all_upgraded() {

@@ -1,6 +1,7 @@
 #!/bin/bash
-# Three schedulers of the previous release (or of the build ORLOP_OLDER) are upgraded one after the other while people
-# write. With one and with two of them upgraded, each version leads once, and sends its snapshot to one that was away. No write
+# Three schedulers of the previous release (or of the build ORLOP_OLDER) are upgraded one after the other while clients
+# write to the API, and send requests to a published port on each node. No such request fails.
+# With one and with two of them upgraded, each version leads once, and sends its snapshot to one that was away. No write
 # that was acknowledged is lost or done twice, and the containers run on.
 # shellcheck source=tests/lib/older.sh
 . "$(dirname "$0")/../../lib/older.sh"
@@ -12,10 +13,27 @@ for m in 1 2 3; do orlop_build[$m]=$ORLOP_OLDER; done
 cluster_new 3
 cd "$test_dir" || exit 1
 on 1 orlop image import "$images/busybox.tar" busybox >/dev/null || fail import
-printf 'name: kept\nservices:\n  idle: {image: busybox, command: sleep 9999, stop_signal: SIGKILL, deploy: {replicas: 3}}\n' >compose.yaml
+cat >compose.yaml <<'YAML'
+name: kept
+services:
+  web:
+    image: busybox
+    command: [sh, -c, "echo hello >/tmp/index.html && exec httpd -f -h /tmp"]
+    stop_signal: SIGKILL
+    ports: ["8080:80"]
+    deploy: {replicas: 3}
+YAML
 on 1 orlop up >/dev/null || fail up
 pids() { for m in 1 2 3; do as $m node_processes; done | sort; }
 before=$(pids)
+
+# send_requests K: to machine K's published port, until the file `end` exists
+send_requests() {
+    until [ -e end ]; do
+        curl -s --noproxy '*' --max-time 60 --rate 10/s -w "%{stderr}%{http_code} m$1 %{errormsg}\n" "http://$(address "$1"):8080/?[1-10]" >/dev/null
+    done 2>"responses$1"
+}
+for m in 1 2 3; do eventually '^hello$' curl -s --noproxy '*' --max-time 5 "http://$(address $m):8080/"; done
 
 writer() { # K: by way of machine K, until the file `end` is there
     local n code
@@ -30,11 +48,13 @@ writer() { # K: by way of machine K, until the file `end` is there
 knows_a_leader() { [ -n "$(leader "$1")" ]; }
 can_read() { on "$1" orlop secret ls >/dev/null 2>&1; }
 touch acked1 acked2 acked3 refused
-writers=()
-test_cleanup() { kill "${writers[@]}" 2>/dev/null; }
+clients=()
+test_cleanup() { kill "${clients[@]}" 2>/dev/null; }
 for m in 1 2 3; do
     writer $m &
-    writers+=($!)
+    clients+=($!)
+    send_requests $m &
+    clients+=($!)
 done
 written() { [ "$(cat acked* | wc -l)" -ge "$1" ]; }
 goes_on() { wait_until 120 written $(($(cat acked* | wc -l) + 300)) || fail "no writes $1: $(tail -n 2 say*; on 1 orlop node ls)"; }
@@ -81,7 +101,6 @@ upgrade() {
     wait_until 30 has_ended "$1" || fail "the processes of machine $1 do not end"
     machine_boot "$1"
     all_there "behind machine $1's upgrade"
-    [ -e "$1/state/raft/log" ] || fail "machine $1 has not carried its log over"
     goes_on "behind machine $1's upgrade"
 }
 
@@ -97,8 +116,10 @@ for m in 1 2; do
 done
 upgrade 3
 touch end
-wait "${writers[@]}"
-writers=()
+wait "${clients[@]}"
+clients=()
+for m in 1 2 3; do expect_code 0 grep -q '^200 ' responses$m; done
+expect_empty "failed requests" sed '/^200 /d' responses1 responses2 responses3
 
 # Each scheduler's own state is looked at, as it leads.
 cat acked* | awk '$2 == "+" {print $3}' | sort >made
@@ -114,4 +135,4 @@ for m in 1 2 3; do
 done
 expect_empty "refused" cat refused
 expect "processes of the containers" "$before" "$(pids)"
-echo "$(cat acked* | wc -l) writes were acknowledged"
+echo "$(cat acked* | wc -l) writes were acknowledged, and $(cat responses* | wc -l) requests have succeeded"

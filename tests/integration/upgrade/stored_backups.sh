@@ -42,7 +42,7 @@ compare_state() {
 # roll_back SNAPSHOT
 roll_back() {
     local options=() directories=(named anonymous layer)
-    ! since 0.4.0 || options=(--binds) directories+=(bound)
+    if since 0.4.0; then directories+=(bound); else options=(--no-binds); fi
     expect_code 0 orlop restore --from "$1" --no-snapshot --yes "${options[@]}"
     compare_data "${directories[@]}"
 }

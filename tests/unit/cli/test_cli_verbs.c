@@ -116,6 +116,15 @@ static void test_refusals_have_their_code(void **state) {
     }
 }
 
+/* Scripts for earlier releases must fail, and not roll back only a revision or write a file. */
+static void test_removed_command_forms_are_usage_errors(void **state) {
+    static const char *const lines[] = {"app rollback shop --snapshot saved", "app rollback shop --backup latest",
+        "app rollback shop --undo", "app rollback shop --accept", "backup restore --yes", "backup state.backup",
+        "backup state", "backup --encrypt state.backup", "node drain --timeout 1 m1", "node upgrade -t 1"};
+    for (size_t i = 0; i < array_len(lines); i++)
+        if (verb(*state, lines[i]) != EXIT_USAGE) fail_msg("'%s' is not a usage error", lines[i]);
+}
+
 static void test_help_shows_pages_and_verbs(void **state) {
     struct rig *r = *state;
     assert_int_equal(verb(r, "help"), EXIT_OK);
@@ -460,6 +469,7 @@ int main(void) {
         T(test_an_invented_image_is_one_plain_line),
         T(test_an_invented_text_is_not_repeated_for_each_row),
         T(test_refusals_have_their_code),
+        T(test_removed_command_forms_are_usage_errors),
         T(test_help_shows_pages_and_verbs),
         T(test_up_pins_images_and_waits_until_ready),
         T(test_an_image_of_a_lost_machine_is_given_by_its_registry),

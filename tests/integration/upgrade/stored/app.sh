@@ -12,5 +12,5 @@ container_process() {
         [ "$(cat "/proc/$pid/comm")" = tiny ] && echo "/proc/$pid"
 }
 
-# since VERSION: $version is that release or a later one.
-since() { printf '%s\n' "$1" "$version" | sort -CV; }
+# shellcheck source=tests/integration/upgrade/stored/since.sh
+. "$test_root/tests/integration/upgrade/stored/since.sh"

@@ -6,11 +6,15 @@
 . "$test_root/tests/lib/gitea.sh"
 # shellcheck source=tests/lib/backup.sh
 . "$test_root/tests/lib/backup.sh"
+# shellcheck source=tests/integration/upgrade/stored/since.sh
+. "$test_root/tests/integration/upgrade/stored/since.sh"
 sops=$("$test_root/tests/lib/conda_install" --path sops)
 [ -x "$sops" ] || { echo "SKIP: needs tests/lib/conda_install sops, which needs micromamba"; exit 77; }
 ORLOP_MICROVM_KERNEL=$("$test_root/tests/vm/kernel") || fail "there is no kernel for guests"
 export PATH=${sops%/*}:$PATH SOPS_DISABLE_VERSION_CHECK=1 ORLOP_MICROVM_KERNEL
 boot_options=(--microvm-emulation)
+# shellcheck disable=SC2034 # the maximum, for the scripts that source this file
+preview_days=365
 
 # The state has the path of the backup repository, so it is the same in every run. The mount is private to the test.
 project=/var/opt

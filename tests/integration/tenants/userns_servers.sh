@@ -1,13 +1,7 @@
 #!/bin/bash
-# Postgres, nginx and Redis run unchanged in a user namespace, on the volumes that release 0.3.0 wrote for a tenant.
-# ORLOP_OLDER: a build directory of that release.
+# Postgres, nginx and Redis run unchanged in a user namespace, on the volumes that a tenant wrote without one.
 # shellcheck source=tests/lib/node.sh
 . "$(dirname "$0")/../../lib/node.sh"
-# shellcheck source=tests/lib/older.sh
-. "$(dirname "$0")/../../lib/older.sh"
-older_version=0.3.0 build_older
-current=$ORLOP_BUILD
-use() { ORLOP_BUILD=$1 ORLOP_KEEPER=$1/runtime/keeper/orlop-keeper; }
 inside() { orlop --tenant acme exec -T "$@" </dev/null; }
 owners() { find "$ORLOP_STATE_DIR"/volumes/*/_data -printf '%H %U:%G\n' | sort -u; }
 mapped() { for service in db cache web; do inside $service cat /proc/self/uid_map; done | grep -c ' 65536$'; }
@@ -33,21 +27,14 @@ services:
   web: {image: nginx, volumes: [web:/usr/share/nginx/html], ports: ["8080:80"]}
 volumes: {db: {}, cache: {}, web: {}}
 YAML
-use "$ORLOP_OLDER"
 node_start
 import postgres redis nginx
-expect_code 0 orlop tenant create acme --isolation any
+expect_code 0 orlop tenant create acme --isolation any --userns host
 round 1
 before=$(owners)
-expect_code 0 orlop --tenant acme down
-node_stop
-
-use "$current"
-node_start
-round 2
-expect "an existing tenant is unchanged" 0 "$(mapped)"
+expect "containers in a user namespace before the change" 0 "$(mapped)"
 expect_code 0 orlop tenant update acme --userns auto
-round 3
+round 2
 expect "containers in a user namespace" 3 "$(mapped)"
 expect "owners on disk" "$before" "$(owners)"
 node_stop

@@ -1,10 +1,6 @@
 #!/bin/bash
-# A node of release 0.3.0 knows only its running containers, so the leader protects the images of stopped ones and of snapshots.
-# ORLOP_OLDER: a build directory of that release.
+# The images of stopped containers and of snapshots cannot be removed, even where the only copy has lost its tag.
 . "$(dirname "$0")/../../lib/cluster.sh"
-# shellcheck source=tests/lib/older.sh
-. "$(dirname "$0")/../../lib/older.sh"
-older_version=0.3.0 build_older
 cd "$test_dir" || exit 1
 cat >compose.yaml <<'YAML'
 name: a
@@ -15,7 +11,6 @@ services:
     stop_signal: SIGKILL
     deploy: {placement: {constraints: [node.hostname==m4]}}
 YAML
-orlop_build[4]=$ORLOP_OLDER
 cluster_new 4
 expect_code 0 on 3 orlop image import "$images/busybox.tar" first
 id=$(on 1 orlop image ls -q)
