@@ -3,7 +3,6 @@
 
 #include <string.h>
 
-#include "cli/client/container.h"
 #include "cli/core/cli.h"
 #include "cli/core/duration.h"
 #include "create_parts.h"

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "list_entry.h"
 
-#include "cli/client/container.h"
 #include "cli/output/render.h"
 #include "id.h"
 #include "inspect.h"

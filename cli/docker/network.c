@@ -3,7 +3,6 @@
 
 #include <string.h>
 
-#include "cli/client/container.h"
 #include "cli/core/cli.h"
 #include "create.h"
 #include "create_parts.h"

@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/client/container.h"
 #include "cli/core/cli.h"
 #include "cli/core/duration.h"
 #include "proto/base/clock.h"

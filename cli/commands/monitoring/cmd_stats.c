@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <stdio.h>
 
-#include "cli/client/container.h"
 #include "cli/core/args.h"
 #include "cli/core/mode.h"
 #include "cli/core/project.h"

@@ -118,9 +118,16 @@ static void test_refusals_have_their_code(void **state) {
 
 /* Scripts for earlier releases must fail, and not roll back only a revision or write a file. */
 static void test_removed_command_forms_are_usage_errors(void **state) {
-    static const char *const lines[] = {"app rollback shop --snapshot saved", "app rollback shop --backup latest",
-        "app rollback shop --undo", "app rollback shop --accept", "backup restore --yes", "backup state.backup",
-        "backup state", "backup --encrypt state.backup", "node drain --timeout 1 m1", "node upgrade -t 1"};
+    static const char *const lines[] = {"app rollback shop --snapshot saved",
+                                        "app rollback shop --backup latest",
+                                        "app rollback shop --undo",
+                                        "app rollback shop --accept",
+                                        "backup restore --yes",
+                                        "backup state.backup",
+                                        "backup state",
+                                        "backup --encrypt state.backup",
+                                        "node drain --timeout 1 m1",
+                                        "node upgrade -t 1"};
     for (size_t i = 0; i < array_len(lines); i++)
         if (verb(*state, lines[i]) != EXIT_USAGE) fail_msg("'%s' is not a usage error", lines[i]);
 }

@@ -8,7 +8,6 @@
 #include <stdio.h>
 
 #include "bus.pb-c.h"
-#include "cli/client/container.h"
 #include "cli/core/cli.h"
 #include "cli/docker/create_parts.h"
 #include "cli/docker/inspect.h"

@@ -8,7 +8,6 @@
 
 #include "buildx.h"
 #include "bus.pb-c.h"
-#include "cli/client/container.h"
 #include "cli/core/cli.h"
 #include "cli/docker/create.h"
 #include "cli/docker/create_parts.h"

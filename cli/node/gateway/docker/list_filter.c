@@ -3,7 +3,6 @@
 
 #include <stdio.h>
 
-#include "cli/client/container.h"
 #include "cli/docker/id.h"
 #include "cli/docker/inspect.h"
 #include "cli/docker/labels.h"
