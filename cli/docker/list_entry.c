@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "list_entry.h"
 
-#include "cli/client/container.h"
 #include "cli/output/render.h"
 #include "id.h"
 #include "inspect.h"
@@ -151,7 +150,7 @@ static void write_mounts(struct dump *d, const Orlop__TaskInfo *t, const struct 
 
 void docker_write_container_list_entry(struct dump *d, const Orlop__TaskInfo *t,
                                        const struct docker_index *x) {
-    text(d, "\"Id\":\"", container_id(t->container, t->task));
+    text(d, "\"Id\":\"", t->container);
     text(d, "\",\"Names\":[\"/", t->name);
     text(d, "\"],\"Image\":\"", t->image);
     text(d, "\",\"ImageID\":\"", t->image_digest);

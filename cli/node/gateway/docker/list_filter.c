@@ -3,7 +3,6 @@
 
 #include <stdio.h>
 
-#include "cli/client/container.h"
 #include "cli/docker/id.h"
 #include "cli/docker/inspect.h"
 #include "cli/docker/labels.h"
@@ -20,7 +19,7 @@ static bool matches_name_filter(const json_t *f, const Orlop__TaskInfo *t) {
 }
 
 static bool matches_id_filter(const json_t *f, const Orlop__TaskInfo *t) {
-    return endpoint_filter_matches_prefix(f, "id", container_id(t->container, t->task));
+    return endpoint_filter_matches_prefix(f, "id", t->container);
 }
 
 static bool matches_label_filter(const json_t *f, const Orlop__TaskInfo *t) {
