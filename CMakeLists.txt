@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 4.4)
-project(orlop VERSION 0.6.0 LANGUAGES C DESCRIPTION "Compose files on one machine or a cluster")
+project(orlop VERSION 0.7.0 LANGUAGES C DESCRIPTION "Compose files on one machine or a cluster")
 
 option(ORLOP_CLIENT_ONLY "Build only the client: no daemons, node commands or tests" ${APPLE})
 if(APPLE AND NOT ORLOP_CLIENT_ONLY)

@@ -38,7 +38,7 @@ target_sources(orlop_proto PRIVATE model/docker_socket.c model/memory_shortage.c
 target_sources(orlop_proto PRIVATE validate/check_canary.c model/request_counts.c validate/check_periodic.c validate/check_snapshot.c model/schedule.c model/zone.c)
 target_sources(orlop_proto PRIVATE validate/snapshot_file.c model/revision.c model/rollback_effects.c model/service_diff.c)
 target_sources(orlop_proto PRIVATE model/egress.c model/macvlan.c model/backup.c model/credentials_file.c model/series.c model/standby.c)
-target_sources(orlop_proto PRIVATE model/setting_versions.c model/tenant_image.c model/built_image.c validate/build_permission.c validate/host_access.c validate/variables.c)
+target_sources(orlop_proto PRIVATE model/upgrade.c model/tenant_image.c model/built_image.c validate/build_permission.c validate/host_access.c validate/variables.c)
 
 add_library(orlop_tunnel STATIC bus/tunnel.c)
 target_link_libraries(orlop_tunnel PUBLIC orlop_bus orlop_proto)

@@ -13,7 +13,7 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/identity/seal.h"
-#include "proto/model/state_version.h"
+#include "scheduler/cluster/cluster.h"
 #include "scheduler/core/cpu_budget.h"
 #include "scheduler/core/events.h"
 #include "scheduler/core/fairness.h"
@@ -251,7 +251,9 @@ static void apply(void *ctx, uint64_t idx, const uint8_t *data, size_t len) {
     s->applying_ns = s->ready && map_len(&s->state.tenants) ? cpu_budget_thread_cpu_ns() : 0;
     uint32_t rules = s->state.rules;
     if (apply_bytes(&s->state, idx, data, len) < 0) sched_die("out of memory applying an entry");
-    if (rules != s->state.rules) sched_replan_all_apps(s); /* they say where things may run, too */
+    /* After a snapshot, no start has to replay the entries of the old version. A new cluster has none. */
+    if (rules != s->state.rules && map_len(&s->state.nodes) && s->store)
+        store_request_snapshot(s->store);
     s->applied_ns = s->applying_ns ? cpu_budget_thread_cpu_ns() - s->applying_ns : 0;
     s->applying_ns = 0;
     sched__wake_loop(s);
@@ -291,6 +293,21 @@ static int restore(void *ctx, uint64_t idx, const uint8_t *data, size_t len) {
 
 static void propose_start(struct sched *s);
 
+static void started(void *ctx, int status, uint64_t idx);
+
+/* Only `apply` knows the older versions, so nothing else may run until the state has left them. */
+static void propose_state_version(struct sched *s) {
+    auto_free struct plan *p = mem_alloc(sizeof *p);
+    if (!p) sched_die("out of memory for a plan");
+    if (s->cluster) cluster_update_replication(s->cluster);
+
+    plan_init(p, &s->state, sched_now_ms(s), s->acked_idx);
+    plan_state_version(p);
+    if (p->error || sched_propose(s, p->entries, p->n, started, s) < 0)
+        sched_die("the new leader cannot raise the state version");
+    plan_fini(p);
+}
+
 static void on_start_again(void *ctx) {
     struct sched *s = ctx;
     if (!s->ready && !s->closing && store_is_leader(s->store)) propose_start(s);
@@ -305,6 +322,10 @@ static void started(void *ctx, int status, uint64_t idx) {
         return;
     }
     if (store_is_recovering(s->store)) store_finish_recovery(s->store);
+    if (s->state.rules < STATE_VERSION_PREVIOUS) {
+        propose_state_version(s);
+        return;
+    }
     s->ready = true;
     s->started_idx = idx;
     log_info("leader.ready", "term=%lu inc=%lu apps=%zu tasks=%zu", (unsigned long) s->term,
@@ -355,9 +376,8 @@ static void propose_start(struct sched *s) {
     Orlop__EntryIncarnation inc = ORLOP__ENTRY_INCARNATION__INIT;
     Orlop__EntryMember gone[STATE_MEMBERS_MAX];
     Orlop__Member members[STATE_MEMBERS_MAX];
-    Orlop__EntryRules rules = ORLOP__ENTRY_RULES__INIT;
-    Orlop__Entry entries[4 + STATE_MEMBERS_MAX] = {ORLOP__ENTRY__INIT, ORLOP__ENTRY__INIT};
-    Orlop__Entry *list[4 + STATE_MEMBERS_MAX];
+    Orlop__Entry entries[3 + STATE_MEMBERS_MAX] = {ORLOP__ENTRY__INIT, ORLOP__ENTRY__INIT};
+    Orlop__Entry *list[3 + STATE_MEMBERS_MAX];
     bool recovering = store_is_recovering(s->store);
     size_t n = s->state.inc && !recovering ? 1 : 2;
     start.term = s->term;
@@ -374,12 +394,6 @@ static void propose_start(struct sched *s) {
         entries[n++].pools = &pools;
     }
     if (recovering) n += forget_members(s, entries + n, gone, members);
-    if (s->state.rules < RULES_NEWEST && plan_can_upgrade(&s->state)) {
-        rules.rules = RULES_NEWEST;
-        orlop__entry__init(&entries[n]);
-        entries[n].what_case = ORLOP__ENTRY__WHAT_RULES;
-        entries[n++].rules = &rules;
-    }
     for (size_t i = 0; i < n; i++) list[i] = &entries[i];
     int r = sched_propose(s, list, n, started, s);
     if (r < 0) sched_die("the new leader cannot write its first Raft log entry");

@@ -17,7 +17,7 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "proto/model/state_version.h"
+#include "proto/model/upgrade.h"
 #include "runtime/container/cgroup.h"
 #include "runtime/net/ipv6_forwarding.h"
 
@@ -160,7 +160,7 @@ int inventory_fill(struct arena *a, const struct inventory_net *net, Orlop__Inve
     inv->kernel = arena_strdup(a, u.release);
     inv->cgroup_mode = arena_strdup(a, cgroup_mode_name(cgroup_mode()));
     inv->version = arena_strdup(a, ORLOP_VERSION);
-    inv->rules = RULES_NEWEST;
+    inv->rules = STATE_VERSION_NEWEST;
     inv->memory_bytes = total_memory();
     long cpus = sysconf(_SC_NPROCESSORS_ONLN);
     inv->cpu_millis = cpus > 0 ? (uint64_t) cpus * 1000 : 1000;

@@ -12,7 +12,9 @@
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "proto/base/timer.h"
+#include "proto/model/upgrade.h"
 #include "proto/model/write_outcome.h"
+#include "proto/platform/host_programs.h"
 #include "proto/platform/os.h"
 #include "proto/validate/check.h"
 #include "ssh_transport.h"
@@ -44,7 +46,8 @@ struct client {
     struct err dial_err;
     uint8_t id[CLIENT_ID_BYTES];
     uint64_t requests;
-    char *tenant; /* "": for none */
+    uint32_t state_version; /* the cluster's; 0: not known yet */
+    char *tenant;           /* "": for none */
 };
 
 static void on_dial_failed(void *ctx, struct bus_conn *conn, const struct err *why) {
@@ -353,9 +356,9 @@ int client_request(struct client *c, uint32_t method, const ProtobufCMessage *re
     return bus_request_pb(c->conn, ORLOP__METHOD__FOR_TENANT, &m.base, ops, ctx, ret);
 }
 
-int client_stream(struct client *c, uint32_t method, const ProtobufCMessage *request,
-                  int (*take)(void *ctx, const uint8_t *body, size_t len), void *ctx,
-                  struct err *err) {
+static int run_stream(struct client *c, uint32_t method, const ProtobufCMessage *request,
+                      int (*take)(void *ctx, const uint8_t *body, size_t len), void *ctx,
+                      struct err *err) {
     struct call k = {.on_data = take, .ctx = ctx};
     struct bus_stream *s;
     int r = client_request(c, method, request, &call_ops, &k, &s);
@@ -378,6 +381,52 @@ int client_stream(struct client *c, uint32_t method, const ProtobufCMessage *req
 
 static int collect(void *ctx, const uint8_t *body, size_t len) {
     return buf_add(ctx, body, len);
+}
+
+/* Leaves the version unknown if the request fails: the caller's own request then gets the same error, or may not need
+ * the permission. */
+static int learn_state_version(struct client *c, struct err *err) {
+    const Orlop__Empty request = ORLOP__EMPTY__INIT;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    struct buf body;
+    buf_init(&body, CLIENT_RESPONSE_MAX);
+    const int r = run_stream(c, ORLOP__METHOD__VERSION, &request.base, collect, &body, NULL);
+    const Orlop__VersionAnswer *m =
+        r < 0 ? NULL
+              : arena_unpack(&a, &orlop__version_answer__descriptor, buf_str(&body), body.len);
+    buf_fini(&body);
+    if (!m) return r == -EINTR ? err_say(err, r, "interrupted") : 0;
+
+    const bool is_old_release = version_is_older(m->version, RELEASE_PREVIOUS);
+    if (!is_old_release && (!m->state_version || m->state_version >= STATE_VERSION_PREVIOUS)) {
+        c->state_version = m->state_version;
+        return 0;
+    }
+    /* A scheduler that has just been upgraded is about to raise the state version. */
+    return err_say(err, is_old_release ? -ENOTSUP : -EAGAIN,
+                   "the cluster has a scheduler older than Orlop " RELEASE_PREVIOUS
+                   ", which this client cannot use; "
+                   "upgrade the cluster, or use a client of its release");
+}
+
+/* An older leader would silently ignore what it does not know. */
+static int check_cluster_understands(struct client *c, uint32_t method,
+                                     const ProtobufCMessage *request, struct err *err) {
+    const bool is_new = upgrade_check_request(method, request, STATE_VERSION_PREVIOUS, NULL) < 0;
+    if (!is_new && (c->state_version || !method_is_public_write(method))) return 0;
+
+    const int r = c->state_version < STATE_VERSION_NEWEST ? learn_state_version(c, err) : 0;
+    if (r < 0 || !is_new) return r;
+    if (!c->state_version)
+        return err_say(err, -EAGAIN, "the scheduler has not reported the cluster's version; retry");
+    return upgrade_check_request(method, request, c->state_version, err);
+}
+
+int client_stream(struct client *c, uint32_t method, const ProtobufCMessage *request,
+                  int (*take)(void *ctx, const uint8_t *body, size_t len), void *ctx,
+                  struct err *err) {
+    const int r = check_cluster_understands(c, method, request, err);
+    return r < 0 ? r : run_stream(c, method, request, take, ctx, err);
 }
 
 /* Messages of one type put behind each other are one message, repeated fields joined. */

@@ -17,3 +17,17 @@ const ProtobufCMessageDescriptor *method_response_type(uint32_t method) {
         if (rows[i].method == method) return rows[i].response;
     return NULL;
 }
+
+bool method_is_public_write(uint32_t method) {
+    static const struct {
+        uint32_t method;
+        enum method_effect effect;
+    } rows[] = {
+#define PUBLIC(number, name, need, effect, ...) {number, effect},
+#define INTERNAL(...)
+#include "proto/model/methods.def"
+    };
+    for (size_t i = 0; i < array_len(rows); i++)
+        if (rows[i].method == method) return rows[i].effect == METHOD_WRITES;
+    return false;
+}

@@ -31,5 +31,6 @@
 
 /* NULL if METHOD is unknown or has no response message. */
 const ProtobufCMessageDescriptor *method_response_type(uint32_t method);
+bool method_is_public_write(uint32_t method);
 
 #endif

@@ -8,7 +8,6 @@
 #include "proto/model/docker_socket.h"
 #include "proto/model/limits.h"
 #include "proto/model/shared_ns.h"
-#include "proto/model/state_version.h"
 
 #define NODE "the guest cannot use the node's namespaces"
 #define JOINS "a guest cannot share namespaces with other containers"
@@ -35,11 +34,11 @@ uint64_t microvm_total_memory_bytes(const Orlop__Service *s) {
            (s->reserves_page_tables ? microvm_page_table_bytes(guest) : 0);
 }
 
-void microvm_set_page_table_reservations(const Orlop__App *app, uint32_t rules) {
+void microvm_set_page_table_reservations(const Orlop__App *app) {
     for (size_t i = 0; app && i < app->n_services; i++) {
         Orlop__Service *s = app->services[i];
-        s->reserves_page_tables = rules >= RULES_PAGE_TABLES && microvm_wanted(s) &&
-                                  guest_memory_bytes(s) > (uint64_t) SMALL_GUEST_GIB << 30;
+        s->reserves_page_tables =
+            microvm_wanted(s) && guest_memory_bytes(s) > (uint64_t) SMALL_GUEST_GIB << 30;
     }
 }
 

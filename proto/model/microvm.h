@@ -34,9 +34,9 @@ static inline uint64_t microvm_page_table_bytes(uint64_t guest_bytes) {
     return guest_bytes / 256;
 }
 
-/* Sets Service.reserves_page_tables in APP (may be NULL) for the state version RULES. The leader calls this before it
+/* Sets Service.reserves_page_tables in APP (may be NULL). The leader calls this before it
  * logs an app, so that older log entries keep the reservations with which they were placed. */
-void microvm_set_page_table_reservations(const Orlop__App *app, uint32_t rules);
+void microvm_set_page_table_reservations(const Orlop__App *app);
 
 struct microvm_refusal {
     const char *key; /* of the Compose file */

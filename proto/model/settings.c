@@ -5,8 +5,6 @@
 #include <errno.h>
 #include <string.h>
 
-#include "state_version.h"
-
 enum { DOMAIN_MAX = 63 };
 
 bool settings_has_oom_score(const Orlop__Service *s) {
@@ -17,11 +15,6 @@ bool settings_app_has_zero_oom_score(const Orlop__App *app) {
     for (size_t i = 0; i < app->n_services; i++)
         if (app->services[i]->oom_score_adj_is_zero) return true;
     return false;
-}
-
-void settings_drop_unsupported(const Orlop__App *app, uint32_t rules) {
-    for (size_t i = 0; rules < RULES_ZERO_OOM_SCORE && i < app->n_services; i++)
-        app->services[i]->oom_score_adj_is_zero = false;
 }
 
 void settings_copy(const Orlop__Service *s, Orlop__SandboxSpec *to) {

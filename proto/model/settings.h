@@ -28,8 +28,6 @@
 
 bool settings_has_oom_score(const Orlop__Service *s);
 bool settings_app_has_zero_oom_score(const Orlop__App *app);
-/* An older scheduler would include the unknown field in the service's hash. RULES is the cluster's state version. */
-void settings_drop_unsupported(const Orlop__App *app, uint32_t rules);
 
 /* Strings are borrowed from S. */
 void settings_copy(const Orlop__Service *s, Orlop__SandboxSpec *to);

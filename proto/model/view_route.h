@@ -5,7 +5,7 @@
 
 #include "agent.pb-c.h"
 
-/* NULL if only a newer release can serve the route. */
+/* A leader of release 0.6, and a view that it has sent, has some routes in `restricted`. */
 static inline const Orlop__Route *view_route(const Orlop__ViewRouteName *m) {
     return m->restricted ? m->restricted : m->route;
 }

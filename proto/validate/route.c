@@ -6,7 +6,6 @@
 
 #include "check_service.h"
 #include "proto/model/check_bounds.h"
-#include "proto/model/state_version.h"
 #include "route_options.h"
 
 #define LOWER_AND_DIGITS "abcdefghijklmnopqrstuvwxyz0123456789"
@@ -96,49 +95,6 @@ const char *route_key(const Orlop__Route *r, char buf[static ROUTE_KEY_MAX]) {
                                                                 : "/";
     snprintf(buf, ROUTE_KEY_MAX, "%s%s%s", r->host, r->path, end);
     return buf;
-}
-
-bool route_uses_extended_features(const Orlop__Route *r) {
-    return r->options || r->https_backend || r->match == ORLOP__ROUTE__MATCH__EXACT ||
-           *r->host == '*';
-}
-
-static int downgrade_to_v7(Orlop__Service *s, struct err *err) {
-    static char too_old[] = "some schedulers do not support route options and wildcard hosts: "
-                            "upgrade them all first";
-    for (size_t i = 0; i < s->n_routes; i++) {
-        Orlop__Route *r = s->routes[i];
-        if (!r->of_labels && (route_uses_extended_features(r) || r->match || r->http))
-            return err_say(err, -ENOTSUP, "service %.100s: %s", s->name, too_old);
-        if (route_uses_extended_features(r)) {
-            s->n_routes = 0;
-            s->unread_labels = too_old;
-        }
-        r->plain |= r->http == ORLOP__ROUTE__HTTP__SERVE;
-        r->match = ORLOP__ROUTE__MATCH__SEGMENTS;
-        r->http = ORLOP__ROUTE__HTTP__REDIRECT;
-        r->default_port = r->self_signed = false;
-    }
-    return 0;
-}
-
-static int downgrade_to_v8(Orlop__Service *s, struct err *err) {
-    for (size_t i = 0; i < s->n_routes; i++) {
-        Orlop__RouteOptions *o = s->routes[i]->options;
-        if (!route_options_need_v9(o)) continue;
-        route_options_disable_on_old_nodes(o);
-        char *reason = o->closed;
-        if (!s->routes[i]->of_labels)
-            return err_say(err, -ENOTSUP, "service %.100s: %s", s->name, reason);
-        orlop__route_options__init(o);
-        o->closed = reason;
-    }
-    return 0;
-}
-
-int route_downgrade_for_state_version(Orlop__Service *s, uint32_t state_version, struct err *err) {
-    if (state_version < RULES_ROUTE_OPTIONS) return downgrade_to_v7(s, err);
-    return state_version < RULES_ROUTE_REGEX ? downgrade_to_v8(s, err) : 0;
 }
 
 int check__routes(const struct check_refs *refs, const Orlop__Service *s, struct err *err) {

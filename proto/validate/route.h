@@ -14,7 +14,7 @@ enum {
     ROUTE_KEY_MAX = ROUTE_HOST_MAX + ROUTE_PATH_MAX + 5,
     ROUTES_OF_SERVICE_MAX = 32,
     ROUTES_MAX = 4000,          /* of the cluster */
-    ROUTES_MAX_BEFORE = 1000,   /* before RULES_LARGER_LIMITS */
+    ROUTES_MAX_BEFORE = 1000,   /* up to state version 9 */
     ROUTE_HISTORIES_MAX = 1000, /* routes in one response that has their time series */
     ROUTES_OF_TENANT_MAX = 100,
     ROUTE_TENANT_HOSTS_MAX = 64, /* Tenant.hosts */
@@ -40,12 +40,5 @@ static inline bool route_same_place(const Orlop__Route *a, const Orlop__Route *b
 }
 /* Builds the prefix that matches "HOST/PATH/?" of the route's requests, such as "shop.example.org/api/". Returns BUF. */
 const char *route_key(const Orlop__Route *r, char buf[static ROUTE_KEY_MAX]);
-
-/* Whether a proxy older than RULES_ROUTE_OPTIONS would ignore a restriction of R, or could not serve it. */
-bool route_uses_extended_features(const Orlop__Route *r);
-/* Prepares S for a cluster with STATE_VERSION. Routes from labels get their former meaning, or are dropped or closed with
- * a reason. -ENOTSUP if another route needs a later version. */
-must_use int route_downgrade_for_state_version(Orlop__Service *s, uint32_t state_version,
-                                               struct err *err);
 
 #endif

@@ -16,7 +16,7 @@ enum {
 };
 
 must_use int route_options_check(const Orlop__RouteOptions *o, struct err *err);
-/* Whether O has CORS or regular expressions, which need RULES_ROUTE_REGEX. O may be NULL. */
+/* Whether O has CORS or regular expressions. O may be NULL. */
 bool route_options_need_v9(const Orlop__RouteOptions *o);
 /* Why every request gets 503, or NULL. O may be NULL. */
 const char *route_options_disabled_reason(const Orlop__RouteOptions *o);

@@ -15,6 +15,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/fair_share.h"
+#include "proto/model/upgrade.h"
 #include "redact.h"
 #include "scheduler/cluster/cluster.h"
 #include "scheduler/cluster/renew.h"
@@ -139,6 +140,8 @@ static void answer_request(struct sched *s, struct bus_stream *stream, const str
     ProtobufCMessage *req = arena_unpack(&arena, m->request, q->body, q->len);
     int r = req ? count_names(req, q->own, &why) : -EBADMSG;
     if (arena.over && q->own) r = arena_error(&arena, "a tenant's request", &why);
+    if (r == 0) r = caller_check_release(q, req, &why);
+    if (r == 0 && s->ready) r = upgrade_check_request(m->number, req, s->state.rules, &why);
     if (r == 0 && m->need != NEED_NOTHING) r = developer_choose_app(&s->state, m, q, req, &why);
     if (r == 0 && q->looks) redact_request_set_flag(req);
     if (r == 0) r = scope_apply_tenant(q->tenant, req, &arena, &why);
@@ -259,9 +262,11 @@ static int let_in(const struct sched *s, const struct bus_peer *peer, struct sco
 static bool is_answered_here(const struct sched *s, const struct method *m) {
     if (m->by != BY_LEADER_OR_THIS || s->ready) return m->by == BY_THIS;
     /* After a restart, the state is empty until a leader says which entries are committed. Only
-     * the status can report that as unknown. */
-    return (map_len(&s->state.nodes) || m->number == ORLOP__PROBLEMS_METHOD__CLUSTER_STATUS) &&
-           cluster_has_lost_quorum(s->cluster);
+     * the status can report that as unknown. The state of an older release needs a leader to migrate it. */
+    const bool can_respond = map_len(&s->state.nodes)
+                                 ? s->state.rules >= STATE_VERSION_PREVIOUS
+                                 : m->number == ORLOP__PROBLEMS_METHOD__CLUSTER_STATUS;
+    return can_respond && cluster_has_lost_quorum(s->cluster);
 }
 
 /* Requests that diagnose the cluster also work while the link to the leader is down. */
@@ -278,13 +283,12 @@ static void pass_on(struct sched *s, struct bus_stream *stream, const struct met
         bus_fail(stream, -EAGAIN, "the leader has changed; retry");
         return;
     }
-    bool names_asker = is_member && cluster_leader_checks_callers(s->cluster);
     bool any_path = may_relay(m, q);
-    if (names_asker) q = asked;
-    if (!names_asker && q->looks && redact_encoded_request_set_flag(a, m->request, q) < 0)
+    if (is_member) q = asked;
+    if (!is_member && q->looks && redact_encoded_request_set_flag(a, m->request, q) < 0)
         bus_fail(stream, -EBADMSG, "malformed request");
-    else if ((names_asker ? caller_wrap_with_identity(a, peer, q)
-                          : caller_wrap_with_local_user(s, a, q)) < 0)
+    else if ((is_member ? caller_wrap_with_identity(a, peer, q)
+                        : caller_wrap_with_local_user(a, q)) < 0)
         bus_fail(stream, -ENOMEM, "out of memory");
     else if (any_path)
         cluster_forward_allowing_relay(s->cluster, stream, q->method, q->body, q->len);

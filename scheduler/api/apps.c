@@ -42,8 +42,7 @@ static int admit_app(const struct sched *s, const Orlop__App *app, char *const *
     if (!app) return 0;
     feature_each (f, admit_images) r = r ? r : f->admit_images(s, app, only, n_only, why);
     feature_each (f, prepare_app) r = r ? r : f->prepare_app(&s->state, app, a, why);
-    microvm_set_page_table_reservations(app, s->state.rules);
-    settings_drop_unsupported(app, s->state.rules);
+    microvm_set_page_table_reservations(app);
     return r;
 }
 
@@ -81,11 +80,6 @@ static char *gap_of(const struct state *s, const struct service *svc, size_t *st
     return arena_strdup(a, text);
 }
 
-static const struct spec *requested_manifest(const struct app *app) {
-    const struct spec *newest = app_history_at(app, 0);
-    return legacy_requested(newest) ? legacy_requested(newest) : newest;
-}
-
 static char *stops_first(const struct service *svc, struct arena *a) {
     char text[STATE_NAME_MAX + 120];
     const struct spec_service *was = spec_find(release_accepted_spec_of(svc), svc->name);
@@ -99,7 +93,7 @@ static char *stops_first(const struct service *svc, struct arena *a) {
 static char *skipped_canary(const struct service *svc, struct arena *a) {
     const struct app *app = svc->app;
     struct err warning = {0};
-    const struct spec *newest = requested_manifest(app);
+    const struct spec *newest = app_history_at(app, 0);
     const bool skips =
         newest->cause == SPEC_DEPLOY &&
         canary_is_bypassed(release_accepted_spec_of(svc), newest, svc->name, &warning);
@@ -123,7 +117,7 @@ static char *replaced_vm_disk(const struct service *svc, struct arena *a) {
 
 static char *removed_container_data(const struct service *svc, struct arena *a) {
     char name[STATE_NAME_MAX], text[STATE_NAME_MAX + 160];
-    const struct spec_service *def = spec_find(requested_manifest(svc->app), svc->name);
+    const struct spec_service *def = spec_find(app_history_at(svc->app, 0), svc->name);
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
         const bool stays =

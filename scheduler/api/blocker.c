@@ -16,7 +16,7 @@
 #include "scheduler/state/identity/members.h"
 #include "scheduler/state/placement/rules_place.h"
 #include "scheduler/state/reach.h"
-#include "scheduler/state/release/replica_rules.h"
+#include "scheduler/state/release/rules_update.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_move.h"
@@ -351,7 +351,7 @@ char *blocker_of_service(struct blockers *b, const struct service *svc,
         char *text = blocker_of_task(b, t);
         if (*text) return text;
         if (!outdated && t->node && rule_lives(t) && !rule_current(t) &&
-            !replica_rules_of(t->service)->is_kept_by_paused_update(t))
+            !rule_is_kept_by_paused_update(t))
             outdated = t;
     }
     return outdated && !starting ? replacement_blocker(b, outdated) : no_blocker;

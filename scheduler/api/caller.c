@@ -7,7 +7,7 @@
 #include "bus.pb-c.h"
 #include "deployer.h"
 #include "proto/base/str.h"
-#include "proto/model/state_version.h"
+#include "proto/model/upgrade.h"
 #include "scheduler/core/group.h"
 #include "scheduler/core/roles.h"
 #include "scheduler/state/apps/checkout.h"
@@ -33,13 +33,11 @@ int caller_wrap_with_identity(struct arena *a, const struct bus_peer *peer, stru
     return wrap_in_for_member_request(a, &m, q);
 }
 
-int caller_wrap_with_local_user(const struct sched *s, struct arena *a, struct scope *q) {
+int caller_wrap_with_local_user(struct arena *a, struct scope *q) {
     Orlop__ForMember m = ORLOP__FOR_MEMBER__INIT;
     int r = scope_wrap_for_tenant(a, q);
     m.local_user = q->local_user;
-    return r < 0 || !*m.local_user || s->state.rules < RULES_AUDIT
-               ? r
-               : wrap_in_for_member_request(a, &m, q);
+    return r < 0 || !*m.local_user ? r : wrap_in_for_member_request(a, &m, q);
 }
 
 static void set_scope_user_from_peer(const struct state *s, const struct bus_peer *peer,
@@ -77,14 +75,24 @@ static void sanitize_commit_info(Orlop__Commit *m) {
     }
 }
 
+/* Clients send no version. Those before 0.6 deploy Compose files without naming their checkout, and would leave out the
+ * app's stored variables. */
+int caller_check_release(const struct scope *q, const ProtobufCMessage *req, struct err *why) {
+    if (q->has_token || req->descriptor != &orlop__app_apply_request__descriptor) return 0;
+    const Orlop__AppApplyRequest *r = (const void *) req;
+    if (*r->files != '/' || *r->checkout) return 0;
+    return err_say(why, -ENOTSUP,
+                   "this client is older than Orlop " RELEASE_PREVIOUS
+                   ", and too old for this cluster; upgrade it");
+}
+
 void caller_set_request_fields(const struct state *s, const struct scope *q,
                                ProtobufCMessage *req) {
-    static char none[] = "";
     /* What a container or a token without an owner creates has no owner either. */
     char *user = (char *) (uintptr_t) (*q->user ? q->user : q->local_user);
     if (req->descriptor == &orlop__token_create_request__descriptor) {
         Orlop__TokenCreateRequest *r = (void *) req;
-        r->creator = s->rules >= RULES_USERS ? user : none;
+        r->creator = user;
         r->credential = (char *) (uintptr_t) q->credential;
         r->sign_in_until_unix_ms = users_grant_of(s, q->credential).sign_in_until_ms;
     } else if (req->descriptor == &orlop__app_apply_request__descriptor) {
@@ -113,6 +121,7 @@ void caller_identify(const struct state *s, const struct bus_peer *peer, const s
     memcpy(q->caller, peer->name, sizeof q->caller);
     if (!*q->task) set_scope_user_from_peer(s, peer, q);
     q->role = peer->role;
+    q->has_token = peer->bears;
     bool is_local = peer->uid != (uid_t) -1 && peer->role == ROLE_NONE && !peer->bears;
     if (is_local && !*q->task && m && m->effect == METHOD_WRITES && m->flow != FLOW_INTERNAL)
         group_get_caller_user_name(peer->uid, peer->pid, q->local_user, sizeof q->local_user);

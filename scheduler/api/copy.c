@@ -9,7 +9,6 @@
 #include "proto/base/buf.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "proto/model/state_version.h"
 #include "proto/model/tenant.h"
 #include "scheduler/core/task_report.h"
 #include "scheduler/fanout/fanout.h"
@@ -153,10 +152,6 @@ static void on_placed(void *ctx, int status, uint64_t idx) {
 static int propose_placement(struct held *h, const struct task *t, const struct node *own,
                              struct err *why) {
     const struct node *n;
-    if (h->sched->state.rules < RULES_TASK_PLACE)
-        return err_say(why, -ENOTSUP,
-                       "cannot access files of a container that has never run; start it, or "
-                       "upgrade all schedulers first");
     int r = choose_node(&h->sched->state, t, own, &n, why);
     if (!r) r = state_policy.check_place(t, n, why);
     if (r < 0) return r;

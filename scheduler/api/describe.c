@@ -22,9 +22,8 @@
 #include "scheduler/state/network/net_ipv6.h"
 #include "scheduler/state/reach.h"
 #include "scheduler/state/release/canary.h"
-#include "scheduler/state/release/legacy.h"
 #include "scheduler/state/release/release.h"
-#include "scheduler/state/release/replica_rules.h"
+#include "scheduler/state/release/rules_update.h"
 #include "scheduler/state/release/trial.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
@@ -269,8 +268,7 @@ static bool is_surplus(const struct task *t) {
 /* The next plan ends or replaces it, and a command's answer may come before that plan: its trouble is past. */
 static bool is_given_up(const struct task *t) {
     return is_surplus(t) ||
-           (!rule_current(t) && !replica_rules_of(t->service)->keeps_old_replica(t) &&
-            (!t->node || rule_final(t)));
+           (!rule_current(t) && !canary_keeps_old_replica(t) && (!t->node || rule_final(t)));
 }
 
 static bool hopeless(const struct task *t, int64_t now_ms) {
@@ -295,8 +293,8 @@ static void count(struct census *c, const struct describe *d, const struct task 
     bool newest = is_newest(d->s, t), loops = task_report_crash_loop(t, d->now_ms);
     bool known = !task_report_predates_restore(t), ready = known && !loops && rule_ready(t);
     if (st->state == ORLOP__TASK_STATE__RUNNING && t->node && t->node->up && known) c->running++;
-    bool wanted = (rule_current(t) && !describe_is_gated(d, t->service)) ||
-                  replica_rules_of(t->service)->is_kept_by_paused_update(t);
+    bool wanted =
+        (rule_current(t) && !describe_is_gated(d, t->service)) || rule_is_kept_by_paused_update(t);
     bool ended = task_report_service_exited(t);
     bool counts = wanted && (newest || !rule_final(t)) && !is_surplus(t);
     if (counts && ended && t->want == ORLOP__WANT__WANT_RUN && slots_add(&c->served, t->slot))
@@ -345,8 +343,7 @@ static int64_t watched_s(const struct describe *d, const struct service *svc) {
     int64_t until = INT64_MAX;
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
-        if (rule_lives(t) && rule_current(t))
-            (void) replica_rules_of(t->service)->is_stable(t, d->now_ms, &until);
+        if (rule_lives(t) && rule_current(t)) (void) update_is_stable(t, d->now_ms, &until);
     }
     return until == INT64_MAX ? 0 : (until - d->now_ms + 999) / 1000;
 }
@@ -492,11 +489,6 @@ Orlop__ServiceStatus *describe_service(struct describe *d, const struct service 
     out->follows_failure = svc->update.follows;
     out->rejected = release_keeps_for_logs(svc);
     out->update_text = describe_update(d, svc);
-    const char *refusal = svc->update.phase ? NULL : legacy_removal_failure(svc);
-    if (refusal) {
-        out->update = ORLOP__UPDATE_PHASE__UPDATE_PAUSED;
-        out->update_text = arena_strdup(&d->arena, refusal);
-    }
     out->update_base = svc->update.good ? svc->update.good->revision : 0;
     if (out->update_base && (!str_empty(out->update_text) || update_is_blocked(svc)))
         out->good_revision = out->update_base;

@@ -354,8 +354,7 @@ void api__dry_run(struct sched *s, struct bus_stream *stream, const ProtobufCMes
     int r = applies ? macvlan_admit_app(&s->state, &apply.app, &arena, &why) : 0;
     feature_each (f, prepare_app)
         r = r || !applies ? r : f->prepare_app(&s->state, apply.app, &arena, &why);
-    if (applies) microvm_set_page_table_reservations(apply.app, s->state.rules);
-    if (applies) settings_drop_unsupported(apply.app, s->state.rules);
+    if (applies) microvm_set_page_table_reservations(apply.app);
     if (!r) r = apply_admits(&s->state, e.what_case, request_in_entry(&e), &why);
     if (r < 0) {
         bus_fail(stream, r, "%s", r == -ENOMEM ? "out of memory" : why.text);

@@ -40,7 +40,6 @@ method_handler api__task_usage;
 method_handler api__volume_create;
 method_handler api__volume_list;
 method_handler api__volume_remove;
-method_handler api__set_address_pools;
 method_handler api__network_list;
 method_handler api__token_list, api__user_list;
 method_handler api__principal_remove;

@@ -15,7 +15,6 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/logging.h"
-#include "proto/model/setting_versions.h"
 #include "proto/model/tenant.h"
 #include "proto/validate/check.h"
 #include "scheduler/session/agents.h"
@@ -67,7 +66,6 @@ static void free_if_over(struct logs *l) {
     for (size_t i = 0; map_next(&l->tasks, &i, NULL, &value);) mem_free(value);
     map_fini(&l->tasks);
     map_fini(&l->absent);
-    map_fini(&l->outdated);
     logs__clear_gaps(l);
     names_fini(&l->names);
     arena_fini(&l->arena);
@@ -354,23 +352,6 @@ static void tell_absent(struct logs *l, const struct node *n) {
         (void) map_del(&l->absent, n->name);
 }
 
-/* An older node would ignore the filter and send all its lines, so it is not asked. Reports it once. */
-static void note_outdated(struct logs *l, const struct node *n, bool has_retained) {
-    char names[ERR_TEXT_MAX];
-    struct err why;
-    if (map_get(&l->outdated, n->name)) return;
-    const bool has_current = name_absent(l, n, names, sizeof names);
-    if (!has_current && !has_retained) return;
-    (void) !map_set(&l->outdated, n->name, l); /* on failure it is reported again */
-    (void) err_say(&why, -ENOTSUP,
-                   "node %s is too old to search logs; upgrade it: its logs of %s are missing",
-                   n->name, has_current ? names : "replaced containers");
-    if (l->req->follow)
-        logs__add_note(l, "%s", why.text);
-    else
-        *next_failure(l) = why;
-}
-
 /* --- nodes' streams -------------------------------------------------------------------------- */
 
 /* Lines may have the same time, so those of the newest are counted: where a stream broke off it is read
@@ -553,10 +534,6 @@ static int open_source(struct logs *l, const struct node *n, struct task *only) 
     SCOPED_ARENA(selectors, API_BUDGET_BYTES);
     if (!only && logs__select_retained(l, n, conn != NULL, &selectors, &r) < 0) return -ENOMEM;
     if (!conn) return put_off(l, n);
-    if (*r.grep && !gated_node_supports(GATED_LOG_SEARCH, n->inventory->rules)) {
-        note_outdated(l, n, r.n_retained > 0);
-        return 0;
-    }
     struct known *k = only ? map_get(&l->tasks, only->id) : NULL;
     auto_free char **ids = mem_array(k ? 1 : map_len(&l->sched->state.tasks) + 1, sizeof *ids);
     struct source *src = mem_zalloc(sizeof *src);

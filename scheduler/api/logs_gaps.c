@@ -190,10 +190,9 @@ static size_t summarize(const struct logs *l, char texts[static SUMMARIES_MAX][N
                  "service, a revision or a shorter period",
                  time_text(g->skipped_ns / NS_PER_MS, when));
     if (g->n_nodes)
-        snprintf(
-            texts[n++], NOTE_MAX,
-            "logs of replaced containers may be missing: node %s%s disconnected or not upgraded",
-            g->node, g->n_nodes > 1 ? " and others are" : " is");
+        snprintf(texts[n++], NOTE_MAX,
+                 "logs of replaced containers may be missing: node %s%s disconnected", g->node,
+                 g->n_nodes > 1 ? " and others are" : " is");
     return n;
 }
 

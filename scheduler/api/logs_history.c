@@ -8,7 +8,6 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/logging.h"
-#include "proto/model/state_version.h"
 #include "scheduler/state/release/app_history.h"
 #include "scheduler/state/rules.h"
 
@@ -61,9 +60,9 @@ static int add_selectors(const struct logs *l, const struct node *n, struct aren
 
 int logs__select_retained(struct logs *l, const struct node *n, bool connected, struct arena *a,
                           Orlop__LogsRequest *r) {
-    if (!l->searching || l->sched->state.rules < RULES_HISTORY) return 0;
+    if (!l->searching) return 0;
     if (add_selectors(l, n, a, r) < 0) return -ENOMEM;
-    if (!r->n_retained || (connected && n->inventory->rules >= RULES_HISTORY)) return 0;
+    if (!r->n_retained || connected) return 0;
     r->n_retained = 0;
     if (!l->gaps.n_nodes++) snprintf(l->gaps.node, sizeof l->gaps.node, "%s", n->name);
     return 0;

@@ -57,11 +57,10 @@ struct logs {
     struct bus_stream *client; /* NULL: gone */
     struct arena arena;        /* REQ */
     Orlop__LogsRequest *req;
-    struct names names;  /* of REQ */
-    bool in_app;         /* they were all of its app at first, and never come to mean another's */
-    struct map tasks;    /* id -> struct known */
-    struct map absent;   /* nodes that are down, and that the client was told of */
-    struct map outdated; /* nodes that cannot search, and that the client was told of */
+    struct names names; /* of REQ */
+    bool in_app;        /* they were all of its app at first, and never come to mean another's */
+    struct map tasks;   /* id -> struct known */
+    struct map absent;  /* nodes that are down, and that the client was told of */
     struct list sources;
     struct tenant_id payer;
     struct timer timer;

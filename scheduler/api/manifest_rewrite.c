@@ -5,7 +5,6 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "proto/model/setting_versions.h"
 #include "scheduler/core/feature.h"
 
 static int rewrite_app(const struct state *s, const struct scope *q, Orlop__App *app,
@@ -17,8 +16,7 @@ static int rewrite_app(const struct state *s, const struct scope *q, Orlop__App 
     if (*q->deploy_app && !*app->name) app->name = (char *) (uintptr_t) q->deploy_app;
     if (*q->deploy_app && !str_eq(app->name, q->deploy_app)) return 0;
 
-    const char *dropped = gated_drop_stop_first(app, s->rules);
-    int r = dropped ? strv_add(warnings, dropped) : 0;
+    int r = 0;
     feature_each (f, rewrite_app) r = r ? r : f->rewrite_app(s, app, only, a, warnings, why);
     return r == -ENOMEM ? err_say(why, r, "out of memory") : r;
 }

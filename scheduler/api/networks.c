@@ -8,21 +8,11 @@
 #include "handlers.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "proto/model/state_version.h"
 #include "proto/model/tenant.h"
 #include "scheduler/state/network/net.h"
 #include "scheduler/state/network/net_ipv6.h"
 #include "scheduler/state/network_admin/net_standalone.h"
 #include "write.h"
-
-void api__set_address_pools(struct sched *s, struct bus_stream *stream,
-                            const ProtobufCMessage *req) {
-    const Orlop__PoolsRequest *r = (const void *) req;
-    if (s->state.rules < RULES_POOLS_SET)
-        bus_fail(stream, -ENOTSUP, "cannot change the address pools; upgrade all schedulers first");
-    else
-        api__write(s, stream, ORLOP__ENTRY__WHAT_POOLS_SET, req, r->request);
-}
 
 static Orlop__NetworkContainer *describe_container(struct arena *a, const struct task *t,
                                                    uint32_t address) {

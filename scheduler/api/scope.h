@@ -15,6 +15,7 @@
 struct scope {
     char tenant[TENANT_NAME_MAX];   /* "": none */
     bool own;                       /* the caller is the tenant's user, not an administrator */
+    bool has_token;                 /* the request came through the HTTP API, or from a source */
     bool looks;                     /* redact the response: redact.h */
     char task[STATE_TASK_ID_MAX];   /* the calling container (socket.h), or "" */
     char caller[CERT_NAME_MAX + 1]; /* the authenticated member or token, or "" */

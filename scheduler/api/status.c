@@ -18,7 +18,6 @@
 #include "scheduler/session/agents.h"
 #include "scheduler/state/apps/leftovers.h"
 #include "scheduler/state/release/app_history.h"
-#include "scheduler/state/release/legacy.h"
 #include "scheduler/state/release/release.h"
 #include "scheduler/state/release/trial.h"
 #include "scheduler/state/rules.h"
@@ -147,7 +146,6 @@ static bool add_services(struct app_status *l, const struct app *a, bool tasks) 
     l->m.services = arena_alloc(&l->d.arena, (map_len(&a->services) + 1) * sizeof(void *));
     if (!l->m.services) return false;
     plan_release_verdict(&l->d.gates, a, l->d.now_ms, &l->verdict);
-    if (legacy_is_ready_to_accept(a)) l->verdict.what = VERDICT_ACCEPT;
     for (size_t i = 0; i < a->spec->app->n_services; i++) {
         const struct service *svc = map_get(&a->services, a->spec->app->services[i]->name);
         if (svc && !svc->removed && !add_service(l, svc, tasks)) return false;
@@ -195,9 +193,8 @@ static bool report_as_removed(struct app_status *l, const struct app *a,
 }
 
 static void add_releases(const struct app *a, Orlop__AppStatusAnswer *m) {
-    struct spec *newest = app_history_at(a, 0);
-    if (!legacy_requested(newest)) m->revert_reason = newest->revert_reason;
-    if (a->release.accepted) m->accepted_revision = a->release.accepted->revision;
+    m->revert_reason = app_history_at(a, 0)->revert_reason;
+    m->accepted_revision = a->release.accepted->revision;
     m->has_candidate = a->release.candidate != NULL;
 }
 

@@ -30,7 +30,7 @@
 #include "scheduler/state/placement/preemption.h"
 #include "scheduler/state/release/app_history.h"
 #include "scheduler/state/release/release.h"
-#include "scheduler/state/release/replica_rules.h"
+#include "scheduler/state/release/rules_update.h"
 #include "scheduler/state/release/scale.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
@@ -80,7 +80,7 @@ void why_restarts(struct why *w, const struct task *t, const char *name) {
 /* Rejected or lost: the scheduler goes on trying, whoever has stopped to wait for it. */
 static void explain_next(struct why *w, const struct task *t, const char *name) {
     if (t->want != ORLOP__WANT__WANT_RUN || !rule_current(t)) return;
-    int64_t left_ms = t->ended_ms + replica_rules_of(t->service)->backoff_ms(t) - w->d.now_ms;
+    int64_t left_ms = t->ended_ms + rule_backoff_ms(t) - w->d.now_ms;
     why_printf(w, "%s: that was attempt %u; retrying in %lld s, even if no client is waiting", name,
                t->tries + 1, (long long) (left_ms > 0 ? (left_ms + 999) / 1000 : 0));
 }
@@ -225,13 +225,11 @@ static void explain_outdated(struct why *w, const struct service *svc, uint32_t 
     struct err why = {0};
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
-        if (!rule_lives(t) || rule_current(t) ||
-            replica_rules_of(t->service)->is_kept_by_paused_update(t))
-            continue;
-        if (replica_rules_of(t->service)->starts_first(t))
+        if (!rule_lives(t) || rule_current(t) || rule_is_kept_by_paused_update(t)) continue;
+        if (update_starts_first(t))
             order = "each once its replacement is stable";
         else if (how->start_first)
-            (void) replica_rules_of(t->service)->can_overlap(t, &why);
+            (void) update_can_overlap(t, &why);
     }
     why_printf(w, "%s: %u replica%s of an older revision to be replaced, %u at a time, %s",
                svc->name, outdated, outdated == 1 ? "" : "s",

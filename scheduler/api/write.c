@@ -6,7 +6,6 @@
 
 #include "proto/base/mem.h"
 #include "proto/codec/sanitize.h"
-#include "proto/model/state_version.h"
 #include "proto/model/write_outcome.h"
 #include "scheduler/core/cpu_budget.h"
 #include "scheduler/plan/plan.h"
@@ -220,7 +219,7 @@ static void submit_write(struct write_call *w, Orlop__Entry__WhatCase what,
     if (!cpu_budget_acquire_write_slot(s, tenant_full(tenant, "", w->whose)))
         bus_fail(w->stream, -EAGAIN, "%d changes of tenant %s are already in progress; retry",
                  CPU_BUDGET_CHANGES_MAX, tenant);
-    else if (*tenant && s->state.rules >= RULES_LEADER_ADMITS && uses_quota(&e))
+    else if (*tenant && uses_quota(&e))
         enqueue_write(w, &e);
     else
         propose_write(w, &e);

@@ -196,10 +196,10 @@ static void on_restore_upload_end(void *ctx, struct bus_stream *stream) {
         return;
     }
     r->inc = r->sched->state.inc;
-    c = sched_propose_one(r->sched, ORLOP__ENTRY__WHAT_RESTORE, &e, restore_applied, r);
+    c = sched_propose_restore(r->sched, &e, restore_applied, r, &why);
     r->proposed = c == 0;
     r->sched->restoring += r->proposed;
-    if (c < 0) bus_fail(stream, c, "the scheduler cannot accept changes now; nothing was changed");
+    if (c < 0) bus_fail(stream, c, "%s", why.text);
 }
 
 void cluster_restore(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {

@@ -19,7 +19,6 @@
 #include "proto/base/str.h"
 #include "proto/identity/members.h"
 #include "proto/identity/role.h"
-#include "proto/model/state_version.h"
 #include "rekey.h"
 #include "renew.h"
 #include "scheduler/core/roles.h"
@@ -460,7 +459,7 @@ static int propose_rotation(struct rotate_call *c, struct err *err) {
     Orlop__EntryCa e = ORLOP__ENTRY_CA__INIT;
     int r = new_ca_init(&ca, identities_ca(&s->state), sched_now_ms(s), err);
     e.add = &ca.m;
-    ca.m.new_log_key = s->state.rules >= RULES_KEYS_KNOWN;
+    ca.m.new_log_key = true;
     if (!r) {
         r = sched_propose_one(s, ORLOP__ENTRY__WHAT_CA, &e, rotate_applied, c);
         c->proposed = r == 0;

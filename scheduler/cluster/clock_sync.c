@@ -5,7 +5,6 @@
 
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
-#include "proto/model/state_version.h"
 #include "scheduler/session/agents.h"
 
 enum { CLOCK_TOLERANCE_MS = 10000 };
@@ -41,7 +40,7 @@ static void on_clock_set(void *ctx, int status, uint64_t idx) {
 
 void clock_sync_tick(struct sched *s) {
     Orlop__EntryClockSet e = ORLOP__ENTRY_CLOCK_SET__INIT;
-    if (s->setting_clock || s->state.rules < RULES_CLOCK_HEALS) return;
+    if (s->setting_clock) return;
     int64_t cluster_ms = sched_now_ms(s);
     e.time_unix_ms = clock_unix_ms();
     if (cluster_ms - e.time_unix_ms <= CLOCK_TOLERANCE_MS ||

@@ -31,8 +31,8 @@ void cluster_forward_allowing_relay(struct cluster *c, struct bus_stream *stream
 const struct member *cluster_members(const struct cluster *c, size_t *ret_n);
 /* There is no leader, and no quorum to elect one. */
 bool cluster_has_lost_quorum(const struct cluster *c);
-/* Whether the leader's release supports FOR_MEMBER. */
-bool cluster_leader_checks_callers(const struct cluster *c);
+/* Stops or resumes Raft's messages to each scheduler, according to whether the state allows its release. */
+void cluster_update_replication(struct cluster *c);
 
 /* RAFT: accepts a Raft stream from another scheduler. */
 void cluster_accept_raft_stream(struct sched *s, struct bus_stream *stream,

@@ -7,7 +7,6 @@
 #include "join.h"
 #include "peers.h"
 #include "proto/base/clock.h"
-#include "proto/model/state_version.h"
 #include "scheduler/core/method.h"
 
 /* The node of a member with ROLE that is unreachable; NULL: none. */
@@ -74,14 +73,6 @@ bool cluster_has_lost_quorum(const struct cluster *c) {
     if (c->removed || !c->identity || !c->sched->store) return false;
     store_get_membership_status(c->sched->store, &v);
     return cluster_lacks_quorum(&v);
-}
-
-/* Checks both sources: the local log may be far behind, and the leader's hello response may still
- * be pending. */
-bool cluster_leader_checks_callers(const struct cluster *c) {
-    struct store_view v = {0};
-    if (c->sched->store) store_get_membership_status(c->sched->store, &v);
-    return c->sched->state.rules >= RULES_ASKERS || peers_checks_callers(c, v.leader);
 }
 
 /* Requests that need no role are charged to no tenant, but share the connection to the leader, so

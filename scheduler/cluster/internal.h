@@ -24,7 +24,8 @@ struct peer {
     bool up;
     struct bus_conn *requests; /* for non-Raft traffic; closed with CONN */
     int64_t requests_ms;       /* when connecting `requests` began */
-    bool hears_askers;         /* it authorizes forwarded callers (caller.h) */
+    uint32_t state_version;    /* from its hello; 0: none yet */
+    bool replicates;           /* Raft may send over CONN */
 };
 
 /* Callbacks into cluster.c. */

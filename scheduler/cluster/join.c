@@ -14,7 +14,6 @@
 #include "proto/base/str.h"
 #include "proto/identity/seal.h"
 #include "proto/identity/token.h"
-#include "proto/model/state_version.h"
 #include "proto/model/tenant.h"
 #include "sign.h"
 
@@ -129,9 +128,9 @@ static int propose_principal(struct join_call *c) {
     p.role = (char *) (uintptr_t) role_name(ROLE_NODE); /* apply uses the token's role */
     p.key = (ProtobufCBinaryData){sizeof c->key, c->key};
     p.ca = identities_ca(&c->sched->state)->name;
-    if (c->keeps_key && c->sched->state.rules >= RULES_ONE_KEY) {
+    if (c->keeps_key) {
         p.only_key = p.key;
-    } else if (c->sched->state.rules >= RULES_KEYS_KNOWN) {
+    } else {
         p.keys = &p.key;
         p.n_keys = 1;
     }

@@ -16,6 +16,7 @@
 #include "proto/base/str.h"
 #include "proto/identity/members.h"
 #include "proto/model/node_files.h"
+#include "proto/model/upgrade.h"
 
 /* --- the leader's part ----------------------------------------------------------------------- */
 
@@ -252,9 +253,16 @@ void members_handle_hello(struct sched *sched, struct bus_stream *stream,
         return;
     }
     update_peer_address(c, who.name, m);
+    const uint32_t supported = m->state_version ? m->state_version : STATE_VERSION_PREVIOUS;
+    peers_set_state_version(c, who.name, supported);
     const struct state *s = &c->sched->state;
     if (m->id && s->n_members && m->id < s->next_member && !state_member(s, m->id)) {
         bus_fail(stream, -EKEYREVOKED, "%s is no longer a scheduler of this cluster", who.name);
+        return;
+    }
+    struct err why;
+    if (upgrade_check_node(who.name, supported, s->rules, &why) < 0) {
+        bus_fail(stream, why.code, "%s", why.text);
         return;
     }
     const struct member *known = state_member_on(s, who.name);
@@ -284,12 +292,11 @@ static void adopt_member_id(struct cluster *c, const Orlop__MemberWelcome *w) {
     peers_attach_to_raft(c);
 }
 
-static void on_welcome(void *ctx, struct bus_stream *stream, const uint8_t *data, size_t len) {
+static void on_welcome(void *ctx, struct bus_stream *, const uint8_t *data, size_t len) {
     struct cluster *c = ctx;
     struct arena a;
     arena_init(&a, 1 << 20);
     const Orlop__MemberWelcome *w = arena_unpack(&a, &orlop__member_welcome__descriptor, data, len);
-    if (w && w->hears_askers) peers_set_checks_callers(c, bus_stream_conn(stream));
     if (w && w->id && w->members && member_list_self_is_joining(c) && !c->closing)
         adopt_member_id(c, w);
     arena_fini(&a);
@@ -358,6 +365,7 @@ static int send_hello(struct cluster *c, const struct member *other, struct bus_
     update_own_address(c, other);
     m.id = member_list_self_is_joining(c) ? 0 : store_id(c->sched->store);
     m.address = c->address;
+    m.state_version = STATE_VERSION_NEWEST;
     return bus_request_pb(conn, ORLOP__METHOD__MEMBER_HELLO, &m.base, ops, c, &stream);
 }
 

@@ -6,11 +6,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cluster.h"
 #include "member_list.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/model/upgrade.h"
 
 static struct peer *peer_of(struct cluster *c, const struct bus_conn *conn) {
     for (size_t i = 0; i < STATE_MEMBERS_MAX; i++)
@@ -18,8 +20,41 @@ static struct peer *peer_of(struct cluster *c, const struct bus_conn *conn) {
     return NULL;
 }
 
-static void set_raft_connection(struct cluster *c, const struct peer *p, struct bus_conn *conn) {
-    if (c->sched->store && p->member.id) store_connect(c->sched->store, p->member.id, conn);
+/* An older scheduler would apply our entries by its own rules, and so reach another state. To Raft it is unreachable. */
+static int check_release(const struct cluster *c, const struct peer *p, struct err *why) {
+    const struct state *s = &c->sched->state;
+    const struct node *n = state_node(s, p->member.node);
+    if (!n) return 0; /* it is joining, and its hello was checked; or our log is not applied yet */
+
+    /* The state records the release with which the node last registered. Older releases all seem to be the previous one in
+ * their hello. */
+    uint32_t supported = n->inventory->rules;
+    if (p->state_version > STATE_VERSION_PREVIOUS ||
+        (p->state_version && p->state_version < supported))
+        supported = p->state_version;
+    return upgrade_check_node(n->name, supported, s->rules, why);
+}
+
+static void set_raft_connection(struct cluster *c, struct peer *p, struct bus_conn *conn) {
+    struct err why;
+    p->replicates = conn && check_release(c, p, &why) == 0;
+    if (conn && !p->replicates) log_warn("cluster.peer", "error=\"%s\"", why.text);
+    if (c->sched->store && p->member.id)
+        store_connect(c->sched->store, p->member.id, p->replicates ? conn : NULL);
+}
+
+void cluster_update_replication(struct cluster *c) {
+    for (size_t i = 0; i < STATE_MEMBERS_MAX; i++) {
+        struct peer *p = &c->peers[i];
+        if (p->up && p->replicates != (check_release(c, p, NULL) == 0))
+            set_raft_connection(c, p, p->conn);
+    }
+}
+
+void peers_set_state_version(struct cluster *c, const char *node, uint32_t version) {
+    for (size_t i = 0; i < STATE_MEMBERS_MAX; i++)
+        if (str_eq(c->peers[i].member.node, node)) c->peers[i].state_version = version;
+    cluster_update_replication(c);
 }
 
 static bool has_expected_identity(const struct peer *p, const struct bus_conn *conn) {
@@ -42,7 +77,6 @@ static void on_up(void *ctx, struct bus_conn *conn) {
         return;
     }
     p->up = true;
-    p->hears_askers = false;
     p->since_ms = clock_mono_ms();
     log_info("cluster.peer", "node=\"%s\" up=1", p->member.node);
     set_raft_connection(c, p, conn);
@@ -120,6 +154,7 @@ static void redial_unresponsive_peers(void *ctx) {
         disconnect_peer(c, p);
         dial_raft_and_request_conns(c, p);
     }
+    cluster_update_replication(c);
     c->ops->beat(c);
 }
 
@@ -184,17 +219,6 @@ void peers_attach_to_raft(struct cluster *c) {
 
 void peers_close(struct cluster *c) {
     for (size_t i = 0; i < STATE_MEMBERS_MAX; i++) disconnect_peer(c, &c->peers[i]);
-}
-
-void peers_set_checks_callers(struct cluster *c, const struct bus_conn *conn) {
-    struct peer *p = peer_of(c, conn);
-    if (p) p->hears_askers = true;
-}
-
-bool peers_checks_callers(const struct cluster *c, uint64_t id) {
-    for (size_t i = 0; i < STATE_MEMBERS_MAX; i++)
-        if (c->peers[i].up && c->peers[i].member.id == id) return c->peers[i].hears_askers;
-    return false;
 }
 
 struct bus_conn *peers_request_conn(const struct cluster *c, uint64_t id) {

@@ -11,9 +11,9 @@ void peers_redial_former_leader(struct cluster *c);
 void peers_attach_to_raft(
     struct cluster *c); /* hands the connections to Raft once the log is open */
 void peers_close(struct cluster *c);
+void peers_set_state_version(struct cluster *c, const char *node,
+                             uint32_t version); /* from its hello */
 /* The connection for non-Raft requests; NULL if it is down. */
 struct bus_conn *peers_request_conn(const struct cluster *c, uint64_t id);
-void peers_set_checks_callers(struct cluster *c, const struct bus_conn *conn);
-bool peers_checks_callers(const struct cluster *c, uint64_t id);
 
 #endif

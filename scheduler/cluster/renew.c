@@ -15,7 +15,6 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "proto/model/state_version.h"
 #include "proto/model/tenant.h"
 #include "scheduler/core/roles.h"
 #include "sign.h"
@@ -29,10 +28,6 @@ struct note {
     size_t n_keys;
     bool keeps; /* keys[0] is the member's only, permanent key */
 };
-
-static bool keys_are_tracked(const struct sched *s) {
-    return s->state.rules >= RULES_KEYS_KNOWN;
-}
 
 /* --- recording a member's CA and keys in the log ---------------------------------------------- */
 
@@ -106,10 +101,9 @@ static int submit_update_unless_pending(struct sched *s, const Orlop__StoredPrin
 /* Records P's CA and key in the Raft log. The old CA is removed once all members use the newest. */
 void renew_record_ca_and_key(struct sched *s, const Orlop__StoredPrincipal *p, const char *ca,
                              const uint8_t key[static CERT_KEY_LEN], bool keeps) {
-    struct note n = {.ca = "", .keeps = keeps && s->state.rules >= RULES_ONE_KEY};
-    if (identities_has_pinned_key(p)) n.keeps = false;
+    struct note n = {.ca = "", .keeps = keeps && !identities_has_pinned_key(p)};
     if (!str_eq(p->ca, ca) && str_eq(identities_ca(&s->state)->name, ca)) n.ca = ca;
-    if (n.keeps || (keys_are_tracked(s) && !p->only_key.len && !identities_has_key(p, key)))
+    if (n.keeps || (!p->only_key.len && !identities_has_key(p, key)))
         n.keys[n.n_keys++] = (ProtobufCBinaryData){CERT_KEY_LEN, (uint8_t *) (uintptr_t) key};
     if (!*n.ca && !n.n_keys) return;
     int r = submit_update_unless_pending(s, p, &n);
@@ -117,7 +111,7 @@ void renew_record_ca_and_key(struct sched *s, const Orlop__StoredPrincipal *p, c
 }
 
 void renew_record_key(struct sched *s, const struct bus_peer *peer) {
-    if (peer->role == ROLE_NONE || !keys_are_tracked(s)) return;
+    if (peer->role == ROLE_NONE) return;
     const Orlop__StoredPrincipal *p = identities_find(&s->state, peer->name);
     if (p && p->id == peer->id && !identities_has_recorded_keys(p))
         renew_record_ca_and_key(s, p, "", peer->key, false);
@@ -286,7 +280,7 @@ void renew_handle_request(struct sched *s, struct bus_stream *stream, const Prot
     renew_record_ca_and_key(s, p, q->ca, peer.key, q->keeps_key);
     struct note n = {
         .ca = "", .keys = {{sizeof peer.key, peer.key}, {sizeof key, key}}, .n_keys = 2};
-    if (*q->request && keys_are_tracked(s) && !p->only_key.len && !identities_has_key(p, key))
+    if (*q->request && !p->only_key.len && !identities_has_key(p, key))
         respond_after_commit(s, stream, p, &n, q->request);
     else
         send_response(s, stream, p, q->request);

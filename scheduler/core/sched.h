@@ -129,6 +129,9 @@ must_use int sched_propose(struct sched *s, Orlop__Entry *const *entries, size_t
                            void *ctx);
 must_use int sched_propose_one(struct sched *s, Orlop__Entry__WhatCase what, void *body,
                                sched_cb cb, void *ctx);
+/* Proposes a restore that keeps the cluster's state version. Refuses a backup that is damaged, or of a newer version. */
+must_use int sched_propose_restore(struct sched *s, Orlop__EntryRestore *e, sched_cb cb, void *ctx,
+                                   struct err *why);
 
 /* Wakes plans that wait for nodes to acknowledge, connect or disconnect. */
 void sched_acks_changed(struct sched *s);

@@ -43,6 +43,7 @@ static enum urgency urgency_of_entry(const struct state *s, const Orlop__Entry *
     switch ((int) e->what_case) {
     case ORLOP__ENTRY__WHAT_LEADER_START:
     case ORLOP__ENTRY__WHAT_INCARNATION:
+    case ORLOP__ENTRY__WHAT_RULES:
     case ORLOP__ENTRY__WHAT_CLOCK_SET:
     case ORLOP__ENTRY__WHAT_NODE_REGISTER:
     case ORLOP__ENTRY__WHAT_NODE_SYNC:

@@ -168,9 +168,17 @@ int op_propose(struct operation *op, Orlop__Entry__WhatCase what, void *body, op
                                 : sched_propose_one(op->sched, what, body, on_op_entry_applied, op);
     if (r < 0) return describe_log_error(&op->err, r);
     op->proposing = true;
-    op->replaces_state = what == ORLOP__ENTRY__WHAT_RESTORE;
-    op->sched->restoring += op->replaces_state;
-    op->restores += op->replaces_state;
+    op->replaces_state = false;
+    op->next = next;
+    return 0;
+}
+
+int op_propose_restore(struct operation *op, Orlop__EntryRestore *e, op_step *next) {
+    const int r = sched_propose_restore(op->sched, e, on_op_entry_applied, op, &op->err);
+    if (r < 0) return r;
+    op->proposing = op->replaces_state = true;
+    op->sched->restoring++;
+    op->restores++;
     op->next = next;
     return 0;
 }

@@ -64,6 +64,7 @@ void ops_cancel_outdated(struct sched *s);
 must_use int op_delay(struct operation *op, int64_t ms, op_step *next);
 must_use int op_propose(struct operation *op, Orlop__Entry__WhatCase what, void *body,
                         op_step *next);
+must_use int op_propose_restore(struct operation *op, Orlop__EntryRestore *e, op_step *next);
 /* For any other action: its callback calls op_resume. */
 must_use int op_await(struct operation *op, op_step *next);
 void op_resume(struct operation *op, const struct err *result);

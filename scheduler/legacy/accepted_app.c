@@ -182,9 +182,3 @@ struct spec *legacy_pin_accepted(const struct app *a) {
     spec_unref(p);
     return pinned;
 }
-
-bool legacy_is_older_revision(const struct app *a, const struct spec *release) {
-    for (size_t i = 0; i < a->n_history; i++)
-        if (a->history[i] == release) return true;
-    return false;
-}

@@ -42,10 +42,6 @@ bool legacy_is_added(const struct service *svc) {
     return svc->legacy.spec && is_long_running(rule_wanted(svc));
 }
 
-bool added_service_is_on_probation(const struct service *svc) {
-    return legacy_is_added(svc) && rule_active(svc);
-}
-
 bool added_service_delays_jobs(const struct service *svc) {
     if (!legacy_is_added(svc)) return false;
     void *value;

@@ -11,8 +11,6 @@
 /* Whether the deployment that replaces BEFORE with AFTER adds DEF as a candidate. */
 bool added_service_needs_probation(const struct app *a, const struct spec *before,
                                    const struct spec *after, const struct spec_service *def);
-/* A candidate that is not stopped. */
-bool added_service_is_on_probation(const struct service *svc);
 /* Scheduled jobs wait for a candidate, unless a stateless service has already been accepted with the release's code. */
 bool added_service_delays_jobs(const struct service *svc);
 /* Whether SVC is a candidate that has data, and holds no route, port or address that a revert must return. */

@@ -18,15 +18,6 @@ bool legacy_is_failing(const struct app *a, const struct spec_service *def) {
            (t && t->status.state == ORLOP__TASK_STATE__FAILED && spec_is_alike(t->def, def));
 }
 
-bool legacy_is_rejected(const struct app *a) {
-    for (size_t i = 0; i < a->spec->app->n_services; i++) {
-        const struct spec_service *def = &a->spec->services[i];
-        const struct service *svc = map_get(&a->services, def->def->name);
-        if (svc && accepted_has_candidate(svc) && legacy_is_failing(a, def)) return true;
-    }
-    return false;
-}
-
 const struct spec *legacy_as_accepted(const struct app *a, const struct spec *p) {
     for (size_t i = a->n_history + 1; p->staged && i-- > 0;) {
         const struct spec *later = app_history_at(a, i);
@@ -93,26 +84,6 @@ void legacy_record_revert(const struct app *a, const char *service, enum spec_ca
     if (cause == SPEC_REVERT)
         snprintf(a->spec->revert_reason, SPEC_REASON_MAX, "%.*s", SPEC_REASON_MAX - 1, reason);
     mark_update_failed(a, spec_find(a->history[0], service));
-}
-
-const char *legacy_revert_reason(const struct service *svc) {
-    const struct app *a = svc->app;
-    const struct spec *rejected =
-        legacy_applies(a) && a->spec->cause == SPEC_REVERT && *a->spec->revert_reason
-            ? app_history_at(a, 1)
-            : NULL;
-    for (size_t i = 0; rejected && i < rejected->app->n_services; i++) {
-        const struct spec_service *def = &rejected->services[i];
-        if (def->failed && !def->once && spec_find(a->spec, def->def->name))
-            return str_eq(def->def->name, svc->name) ? a->spec->revert_reason : NULL;
-    }
-    /* The revert has removed the service that failed. */
-    for (size_t i = rejected ? a->spec->app->n_services : 0; i-- > 0;) {
-        const struct spec_service *def = &a->spec->services[i];
-        if (!def->once && !def->def->schedule)
-            return str_eq(def->def->name, svc->name) ? a->spec->revert_reason : NULL;
-    }
-    return NULL;
 }
 
 int legacy_record_revision(struct app *a, struct spec *old) {

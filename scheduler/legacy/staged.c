@@ -170,16 +170,6 @@ bool legacy_is_ready_to_accept(const struct app *a) {
     return swaps_check_none_in_progress(a->state, a->name, NULL) == 0;
 }
 
-const char *legacy_removal_failure(const struct service *svc) {
-    const struct spec *p = svc->app->spec;
-    if (!p->requested || !*p->revert_reason || svc->app->removing) return NULL;
-    for (size_t i = 0; i < p->requested->app->n_services; i++) {
-        const Orlop__Service *def = p->requested->app->services[i];
-        if (!def->schedule) return str_eq(def->name, svc->name) ? p->revert_reason : NULL;
-    }
-    return NULL;
-}
-
 bool staged_survives_restore(const struct app *a, const Orlop__AppApplyRequest *r) {
     if (!a || a->removing || !a->spec->requested || !r->n_only ||
         legacy_cause(a, r) != SPEC_RESTORE)

@@ -332,14 +332,6 @@ static bool tolerates_failures(const struct service *svc) {
             update_config(svc)->max_failure_permille);
 }
 
-bool legacy_update_slot_raises_budget(const struct state *s, const struct task *newest,
-                                      int64_t now_ms) {
-    if (!tolerates_failures(newest->service)) return false;
-    const struct wish wish = rule_desired(newest->service);
-    const struct task *t = judged(newest, &wish);
-    return t && !ended_before_rollback(t) && has_failed(s, t, now_ms);
-}
-
 uint64_t legacy_update_budget(const struct state *s, const struct service *svc, int64_t now_ms,
                               const struct task *but) {
     if (canary_is_active(svc)) return canary_wanted_replicas(svc);

@@ -18,8 +18,6 @@ void legacy_update_count_failure(const struct task *t, int64_t now_ms, bool wait
 void legacy_update_count(const struct state *s, const struct service *svc, int64_t now_ms,
                          bool waits, struct update_count *ret);
 void legacy_update_has_no_place(const struct service *svc, const char *why, struct update_count *c);
-bool legacy_update_slot_raises_budget(const struct state *s, const struct task *newest,
-                                      int64_t now_ms);
 uint64_t legacy_update_budget(const struct state *s, const struct service *svc, int64_t now_ms,
                               const struct task *but);
 Orlop__UpdatePhase legacy_update_next(const struct service *svc, const struct update_count *c);

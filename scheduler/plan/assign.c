@@ -20,7 +20,7 @@
 #include "scheduler/state/placement/preemption.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/reach.h"
-#include "scheduler/state/release/replica_rules.h"
+#include "scheduler/state/release/rules_update.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_move.h"
@@ -29,7 +29,7 @@
 /* What still holds the slot of T besides T; NULL = nothing. */
 static const struct task *predecessor(const struct task *t) {
     for (const struct task *o = t->older; o; o = o->older)
-        if (replica_rules_of(o->service)->must_stop_before_successor(o)) return o;
+        if (rule_must_stop_before_successor(o)) return o;
     return NULL;
 }
 
@@ -208,7 +208,7 @@ static int next_place(struct plan *p, const struct task *t, const struct node *o
 enum room plan__room(struct plan *p, const struct task *t, struct err *why) {
     const struct node *n;
     struct err beside = {0};
-    bool both = replica_rules_of(t->service)->can_overlap(t, &beside);
+    bool both = update_can_overlap(t, &beside);
     if (both && next_place(p, t, NULL, false, &n, why ? &beside : NULL) == 0) {
         if (loads_add(&p->loads, n, t->service, rule_wanted(t->service)) < 0) p->error = -ENOMEM;
         return ROOM_BESIDE;

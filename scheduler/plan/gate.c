@@ -11,7 +11,7 @@
 #include "scheduler/state/placement/preemption.h"
 #include "scheduler/state/release/interim.h"
 #include "scheduler/state/release/release.h"
-#include "scheduler/state/release/replica_rules.h"
+#include "scheduler/state/release/rules_update.h"
 #include "scheduler/state/release/trial.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
@@ -35,8 +35,7 @@ static struct gate_seen look(struct gate_memo *m, const struct state *s, const s
     list_each (it, &d->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
         n++;
-        if (!rule_current(t) && !replica_rules_of(t->service)->is_kept_by_paused_update(t))
-            continue;
+        if (!rule_current(t) && !rule_is_kept_by_paused_update(t)) continue;
         if (rule_final(t) && t->want == ORLOP__WANT__WANT_STOP) continue;
         v.newest = t;
         v.started |= rule_started(t);

@@ -196,13 +196,11 @@ int place__check_node(const struct place *p, const struct node *n, bool joined, 
     return r ? r : check_quota_devices_data_sharers(p, n, joined, why);
 }
 
-/* Whether N cannot enforce DEF's disk limits. Older nodes may support them without reporting it. Also true if DEF
- * needs devices, and those of N are unknown. */
+/* Whether N cannot enforce DEF's disk limits. Also true if DEF needs devices, and those of N are unknown. */
 static bool lacks_disk_limit_or_device_info(const struct node *n, const struct spec_service *def) {
     const Orlop__Resources *r = def->def->resources;
     if (def->def->n_device_requests && !devices_are_known(n)) return true;
-    return r && r->root_bytes && !microvm_wanted(def->def) && !n->inventory->limits_disk &&
-           n->inventory->rules >= RULES_SHARES;
+    return r && r->root_bytes && !microvm_wanted(def->def) && !n->inventory->limits_disk;
 }
 
 uint32_t place__node_penalty(const struct place *p, const struct node *n) {

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "scheduler/state/compat.h"
 #include "scheduler/state/rules.h"
 
 enum { ARENA_BUDGET_BYTES = 256 << 20 }; /* 10,000 tasks on 64 networks */
@@ -144,30 +145,26 @@ void plan__remove_app(struct plan *p, const struct app *a) {
     e->request->number = (p->s->inc << 48) + (p->s->applied_idx + 1) * PLAN_ENTRIES_MAX + place;
 }
 
-bool plan_can_upgrade(const struct state *s) {
-    for (size_t i = 0; i < s->n_members; i++) {
-        const struct node *n = state_node(s, s->members[i].node);
-        if (!n || n->inventory->rules < RULES_NEWEST) return false;
-    }
+static bool all_nodes_are_upgraded(const struct state *s) {
+    for (size_t i = 0; i < s->n_members; i++)
+        if (!state_node(s, s->members[i].node)) return false; /* its release is unknown */
+
+    list_each (it, &s->nodes_changed)
+        if (list_entry(it, struct node, changed)->inventory->rules < STATE_VERSION_NEWEST)
+            return false;
     return true;
 }
 
 void plan_state_version(struct plan *p) {
-    if (p->s->rules >= RULES_NEWEST || !plan_can_upgrade(p->s)) return;
+    if (p->s->rules >= STATE_VERSION_NEWEST) return;
+    const uint32_t version =
+        all_nodes_are_upgraded(p->s) ? STATE_VERSION_NEWEST : STATE_VERSION_PREVIOUS;
+    if (p->s->rules >= version) return;
+
     Orlop__EntryRules *e = plan__add(p, ORLOP__ENTRY__WHAT_RULES, &orlop__entry_rules__descriptor);
     if (!e) return;
-    e->rules = RULES_NEWEST;
-    const size_t size = (map_len(&p->s->tasks) + 1) * sizeof(char *);
-    e->anonymous = arena_alloc(&p->arena, size);
-    e->anonymous_unchanged = arena_alloc(&p->arena, size);
-    if (!e->anonymous || !e->anonymous_unchanged) p->error = -ENOMEM;
-    void *value;
-    for (size_t i = 0; !p->error && map_next(&p->s->tasks, &i, NULL, &value);) {
-        const struct task *t = value;
-        if (t->status.anonymous) e->anonymous[e->n_anonymous++] = t->id;
-        if (t->status.anonymous_unchanged)
-            e->anonymous_unchanged[e->n_anonymous_unchanged++] = t->id;
-    }
+    e->rules = version;
+    if (compat_complete_upgrade_entry(p->s, &p->arena, e) < 0) p->error = -ENOMEM;
 }
 
 void plan__delete_app(struct plan *p, const struct app *a) {

@@ -70,9 +70,7 @@ void plan_fini(struct plan *p);
 static inline bool plan_is_over(const struct plan *p) {
     return p->full || p->looked >= PLAN_SCAN_MAX;
 }
-/* Whether every scheduler's node reports support for the newest state version (proto/model/state_version.h). */
-bool plan_can_upgrade(const struct state *s);
-/* Proposes the newest state version. Call before planning apps. */
+/* Raises the state version as far as all nodes allow (proto/model/upgrade.h). Call before planning apps. */
 void plan_state_version(struct plan *p);
 /* Whether ID is the planner's reserved client ID. A client using it could make the planner's writes look stale. */
 bool plan_is_client(const uint8_t id[static 16]);

@@ -188,8 +188,7 @@ static bool find_eviction(struct plan *p, const struct place *x, const struct ta
 }
 
 static bool has_priority(const struct service *svc) {
-    return state_version_at_least(svc, RULES_CHOICE) &&
-           preemption_priority_and_affinity(svc)->priority;
+    return preemption_priority_and_affinity(svc)->priority;
 }
 
 bool preempt_search_limit_reached(const struct plan *p, const struct service *svc) {

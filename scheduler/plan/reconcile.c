@@ -21,8 +21,7 @@
 #include "scheduler/state/data/data_inventory.h"
 #include "scheduler/state/prefetch.h"
 #include "scheduler/state/release/canary.h"
-#include "scheduler/state/release/legacy.h"
-#include "scheduler/state/release/replica_rules.h"
+#include "scheduler/state/release/rules_update.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_move.h"
@@ -74,12 +73,12 @@ static bool has_successor(const struct slot *x) {
 static void ended(struct work *w, const struct slot *x) {
     const struct task *t = x->newest;
     if (rule_over(t)) return;
-    if (has_successor(x) || (x->beside && !w->rules->allows_start_first(x->beside)))
+    if (has_successor(x) || (x->beside && !rule_allows_start_first(x->beside)))
         return; /* rollout.c */
-    int64_t at = t->ended_ms + w->rules->backoff_ms(t);
+    int64_t at = t->ended_ms + rule_backoff_ms(t);
     if (w->p->now_ms < at)
         plan__wake(w->p, at);
-    else if (!x->beside || w->doubled++ < w->rules->budget(w->p->s, w->svc, w->p->s->now_ms, t))
+    else if (!x->beside || w->doubled++ < update_budget(w->p->s, w->svc, w->p->s->now_ms, t))
         plan__create(w->p, w->svc, t->slot, t);
 }
 
@@ -107,8 +106,8 @@ static bool waits_no_longer(const struct work *w, const struct task *t) {
 /* A task of the accepted definition is placed during a canary stage, unless the replica that it was to replace stays. */
 static bool is_wanted(const struct work *w, const struct task *t) {
     const struct slot *x = &w->slots[t->slot];
-    if (rule_current(t)) return !w->rules->move_cancelled(t);
-    return w->rules->keeps_old_replica(t) &&
+    if (rule_current(t)) return !rule_move_cancelled(t);
+    return canary_keeps_old_replica(t) &&
            (!x->beside || rule_is_replaceable_on_down_node(x->beside) ||
             rule_must_leave_node(x->beside));
 }
@@ -127,8 +126,7 @@ static void pending(struct work *w, const struct task *t) {
 static void one_slot(struct work *w, uint32_t slot) {
     const struct slot *x = &w->slots[slot];
     if (x->idle || x->made || !rule_desires(&w->wish, slot)) return;
-    const struct task *t = x->newest,
-                      *kept = x->beside ? w->rules->find_abandoned_older_task(t) : NULL;
+    const struct task *t = x->newest, *kept = x->beside ? rule_find_abandoned_older_task(t) : NULL;
     if (!t)
         plan__create(w->p, w->svc, slot, NULL);
     else if (kept)
@@ -145,9 +143,7 @@ static void one_slot(struct work *w, uint32_t slot) {
 
 /* Who is pending has waited longer, and comes first. */
 static void fill_many(struct work *w) {
-    if (w->replicas < PLAN_MANY_MIN || w->gate != GATE_OPEN || canary_is_active(w->svc) ||
-        !state_version_at_least(w->svc, RULES_MANY_TASKS))
-        return;
+    if (w->replicas < PLAN_MANY_MIN || w->gate != GATE_OPEN || canary_is_active(w->svc)) return;
     auto_free uint32_t *empty = mem_array(w->replicas, sizeof *empty);
     size_t n = 0;
     if (!empty) w->p->error = -ENOMEM;
@@ -165,7 +161,7 @@ static void fill_many(struct work *w) {
 static void survey_slot(struct work *w, struct slot *x, const struct task *newest) {
     x->newest = newest;
     for (const struct task *t = newest->older; t; t = t->older) {
-        x->held = x->held || w->rules->must_stop_before_successor(t);
+        x->held = x->held || rule_must_stop_before_successor(t);
         if (!x->beside && rule_lives(t)) x->beside = t;
         x->older_drain |= t->want == ORLOP__WANT__WANT_DRAIN;
     }
@@ -227,7 +223,7 @@ static void finish_older(struct work *w) {
 static void look(struct work *w, bool may_leave) {
     const struct spec_service *wanted = rule_wanted(w->svc);
     if (wanted) w->gate = gate_check_with(&w->p->gates, w->p->s, w->svc, wanted, NULL);
-    if (wanted && w->rollouts->update_step(w)) return; /* the rest follows from what that changes */
+    if (wanted && plan__update_step(w)) return; /* the rest follows from what that changes */
     w->gate_passed = w->gate == GATE_OPEN || gate_was_passed(w->svc);
     finish_older(w);
     for (uint32_t slot = w->last_slot; slot > 0; slot--) {
@@ -239,15 +235,12 @@ static void look(struct work *w, bool may_leave) {
     fill_many(w);
     if (w->p->full) return; /* the next plan follows at once */
     for (uint32_t slot = 1; slot <= w->replicas; slot++) one_slot(w, slot);
-    w->rollouts->roll(w);
+    plan__roll(w);
 }
 
-static int service(struct plan *p, const struct service *svc,
-                   const struct rollout_planner *rollouts, bool may_leave) {
+static int service(struct plan *p, const struct service *svc, bool may_leave) {
     struct work w = {.p = p,
                      .svc = svc,
-                     .rollouts = rollouts,
-                     .rules = replica_rules_of(svc),
                      .wish = rule_desired(svc),
                      .replicas = rule_replicas(svc),
                      .gate = GATE_OPEN};
@@ -344,36 +337,31 @@ static bool is_being_filled(const struct service *svc) {
     return replicas >= PLAN_MANY_MIN && !state_newest(svc, replicas);
 }
 
-static int services(struct plan *p, const struct app *a, const struct map *needed,
-                    const struct rollout_planner *rollouts, bool filled) {
+static int services(struct plan *p, const struct app *a, const struct map *needed, bool filled) {
     void *value;
     int r = 0;
     for (size_t i = 0; !r && !p->full && map_next(&a->services, &i, NULL, &value);) {
         const struct service *svc = value;
         if (is_being_filled(svc) != filled) continue;
-        r = service(p, svc, rollouts, !leaving(svc) || !map_get(needed, svc->name));
+        r = service(p, svc, !leaving(svc) || !map_get(needed, svc->name));
         if (svc->oneoff) remove_ended(p, svc);
     }
     return r;
 }
 
-int plan__services(struct plan *p, const struct app *a, const struct rollout_planner *rollouts) {
+int plan_app(struct plan *p, const struct app *a) {
+    if (plan__release_step(p, a)) return p->error;
+
     struct map needed = {0};
     plan__grow_networks(p, a);
     if (p->full) return p->error;
     int r = mark_needed(a, &needed);
     p->looked += a->n_tasks;
     p->preempting.found = p->preempting.in_vain = p->preempting.all = 0;
-    if (!r) r = services(p, a, &needed, rollouts, true);
-    if (!r) r = services(p, a, &needed, rollouts, false);
+    if (!r) r = services(p, a, &needed, true);
+    if (!r) r = services(p, a, &needed, false);
     map_fini(&needed);
     if (!r && a->spec->app->remove_ended && !a->removing) remove_ended_app(p, a);
     if (!r && leftovers_allow_delete(a)) plan__delete_app(p, a);
     return r < 0 ? r : p->error;
-}
-
-int plan_app(struct plan *p, const struct app *a) {
-    static const struct rollout_planner rollouts = {plan__update_step, plan__roll};
-    if (legacy_applies(a)) return legacy_plan_app(p, a);
-    return plan__release_step(p, a) ? p->error : plan__services(p, a, &rollouts);
 }

@@ -21,8 +21,6 @@ struct slot {
 struct work {
     struct plan *p;
     const struct service *svc;
-    const struct rollout_planner *rollouts;
-    const struct replica_rules *rules;
     struct wish wish; /* the service's desired state */
     uint32_t replicas;
     uint32_t last_slot;
@@ -44,16 +42,5 @@ static inline bool plan__was_wanted(const struct task *t) {
 /* True: the update enters another phase; nothing else is planned for the service now. */
 bool plan__update_step(struct work *w);
 void plan__roll(struct work *w); /* plans the next replacements */
-
-/* Those two, or their counterparts for an app that still has the release rules of an old state version. */
-struct rollout_planner {
-    bool (*update_step)(struct work *w);
-    void (*roll)(struct work *w);
-};
-
-/* Plans all of A but its release. Defined in reconcile.c. */
-int plan__services(struct plan *p, const struct app *a, const struct rollout_planner *rollouts);
-/* plan_app() if legacy_applies(). */
-int legacy_plan_app(struct plan *p, const struct app *a);
 
 #endif

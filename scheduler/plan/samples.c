@@ -56,7 +56,7 @@ int samples_record(struct samples *f, const struct state *s, const char *node,
     const struct task *t = state_task(s, u->task);
     const Orlop__Service *def = t ? scale_def_if_autoscaled(t->service) : NULL;
     if (!def || !t->node || !str_eq(t->node->name, node) || !u->time_usec) return 0;
-    if (def->autoscale->requests && !u->has_accepted) return 0; /* an agent of an older release */
+    if (def->autoscale->requests && !u->has_accepted) return 0;
     struct sample *was = find_or_add(&f->tasks, t->id, sizeof *was);
     if (!was) return -ENOMEM;
     struct sample is = {.heard_ms = now_ms,

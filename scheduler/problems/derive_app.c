@@ -17,7 +17,6 @@
 #include "scheduler/state/data/data_left_behind.h"
 #include "scheduler/state/reach.h"
 #include "scheduler/state/release/app_history.h"
-#include "scheduler/state/release/legacy.h"
 #include "scheduler/state/release/release.h"
 #include "scheduler/state/release/trial.h"
 #include "scheduler/state/release/update.h"
@@ -242,17 +241,6 @@ static void check_rollout(const struct subject *x, const Orlop__ServiceStatus *s
         f.kind = PROBLEM_ROLLOUT_FAILED;
         if (!svc->update.follows) problem_report(x->to, f, "%s", st->update_text);
         return;
-    }
-    if (legacy_removal_failure(svc)) {
-        struct finding refused = finding_of(x, PROBLEM_ROLLOUT_FAILED);
-        refused.remedy = "fix the cause, then repeat `orlop up`";
-        problem_report(x->to, refused, "%s", st->update_text);
-    }
-    const char *reason = legacy_revert_reason(svc);
-    if (reason) {
-        struct finding reverted = finding_of(x, PROBLEM_ROLLOUT_FAILED);
-        reverted.remedy = "deploy a fix, or the previous Compose file, with `orlop up`";
-        problem_report(x->to, reverted, "its whole release was reverted: %s", reason);
     }
     if (update_is_blocked(svc)) {
         enum gate g = gate_check_with(x->gates, svc->app->state, svc, update_target(svc), &why);

@@ -7,6 +7,7 @@
 #include "limits.h"
 #include "proto/base/buf.h"
 #include "proto/model/node_path.h"
+#include "proto/model/upgrade.h"
 #include "scheduler/state/data/locality.h"
 #include "scheduler/state/state_feature.h"
 
@@ -151,8 +152,11 @@ void problems_derive_node(const struct problem_sink *to, const struct node *n,
         /* A service that could not leave the drained node is reported separately. */
         const bool drained = n->mode == ORLOP__NODE_MODE__NODE_DRAINING;
         if (drained) f.severity = PROBLEM_WARNING;
-        problem_report(to, f, "node %s is %s%s", n->name, drained ? "drained and " : "",
-                       n->returning_idx ? "reconnecting" : "down");
+        const bool is_too_old = !upgrade_allows_node(n->inventory->rules, n->state->rules);
+        if (is_too_old) f.template = "upgrade node NODE";
+        problem_report(to, f, "node %s is %s%s%s", n->name, drained ? "drained and " : "",
+                       n->returning_idx ? "reconnecting" : "down",
+                       is_too_old ? ", and its release is too old for this cluster" : "");
     }
     check_disk(to, n, "disk", (struct disk_space){.bytes = d->bytes, .free_bytes = d->free_bytes},
                facts->disk_users, PROBLEM_DISK_LOW, PROBLEM_DISK_FULL);

@@ -10,7 +10,6 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "proto/model/state_version.h"
 #include "scheduler/cluster/cluster.h"
 #include "scheduler/core/feature.h"
 #include "scheduler/session/agents.h"
@@ -225,7 +224,7 @@ static void on_replicated(void *ctx, int status, uint64_t idx) {
 void problems_replicate(struct sched *s) {
     struct problems *p = s->problems;
     Orlop__EntryJournal e = ORLOP__ENTRY_JOURNAL__INIT;
-    if (p->proposing || s->state.rules < RULES_PROBLEMS || clock_mono_ms() < p->retry_ms) return;
+    if (p->proposing || clock_mono_ms() < p->retry_ms) return;
     if (journal_pack_entry(&p->journal, get_leader_problem_table(s), &e.data) < 0 || !e.data.len)
         return;
     p->proposing = true;

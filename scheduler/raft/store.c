@@ -52,12 +52,18 @@ static unsigned snapshot_entries(void) {
 
 /* A start reads and applies the whole log, and a tenant's small entry can take long. */
 static bool must_hurry(const struct store *s) {
-    return s->disk.is_long || s->replay_ns >= (int64_t) STORE_REPLAY_MS * 1000000;
+    return s->snapshot_requested || s->disk.is_long ||
+           s->replay_ns >= (int64_t) STORE_REPLAY_MS * 1000000;
 }
 
 static void pace_snapshots(struct store *s) {
     s->hurry = must_hurry(s);
     raft_set_snapshot_threshold(&s->raft, s->hurry ? 1 : snapshot_entries());
+}
+
+void store_request_snapshot(struct store *s) {
+    s->snapshot_requested = true;
+    pace_snapshots(s);
 }
 
 static void on_watch(uv_check_t *h) {

@@ -59,6 +59,8 @@ bool store_disk_reserve_is_low(const struct store *s);
  * replaces the first. CB does not run after store_close(). */
 typedef void (*store_drained_cb)(void *ctx, uint64_t next_idx);
 void store_when_drained(struct store *s, store_drained_cb cb, void *ctx);
+/* Takes a Raft snapshot as soon as an entry has been applied. Within `apply`, that entry counts. */
+void store_request_snapshot(struct store *s);
 bool store_is_leader(const struct store *s);
 uint64_t store_last_applied(const struct store *s);
 /* Confirms leadership for a linearizable read, without a disk write. CB runs asynchronously: with 0 once a quorum

@@ -48,6 +48,7 @@ struct store {
     bool fresh;    /* a joined member that has stored nothing yet */
     bool no_entry; /* a joined member whose log is still empty */
     bool recovering, retired;
+    bool snapshot_requested;
     bool hurry;        /* take a snapshot after the next entry */
     int64_t replay_ns; /* apply time since the last snapshot */
     struct conf_history confs;

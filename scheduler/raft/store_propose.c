@@ -95,6 +95,7 @@ static int fsm_snapshot(struct raft_fsm *fsm, struct raft_buffer *bufs[], unsign
     *bufs = buf;
     *n_bufs = 1;
     s->replay_ns = 0;
+    s->snapshot_requested = false;
     return 0;
 }
 

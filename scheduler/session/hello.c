@@ -11,6 +11,7 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/model/upgrade.h"
 #include "proto/validate/check.h"
 #include "scheduler/core/roles.h"
 
@@ -175,6 +176,9 @@ static void start_session(struct session *s) {
     struct bus_peer peer = bus_conn_peer(bus_stream_conn(s->stream));
     struct err err = {0};
     int r = roles_check(sched, &peer, NEED_NODE, &err); /* a follower's state may be stale */
+    if (!r)
+        r = upgrade_check_node(s->hello->node, s->hello->inventory->rules, sched->state.rules,
+                               &err);
     if (r < 0) {
         session_fail(s, r, err.text);
         return;

@@ -5,7 +5,6 @@
 #include "scheduler/state/placement/rules_place.h"
 #include "scheduler/state/reach.h"
 #include "scheduler/state/release/canary.h"
-#include "scheduler/state/release/replica_rules.h"
 #include "scheduler/state/rules.h"
 
 struct serving serving_summarize_service(const struct service *svc, const struct node *n) {
@@ -84,7 +83,7 @@ static bool is_superseded_minority(const struct serving *v, const struct task *t
 static bool canary_yields_to_accepted(const struct serving *v, const struct task *t,
                                       uint32_t network) {
     if (!canary_is_unproven(t)) return is_superseded_minority(v, t, network);
-    if (t->service->held || replica_rules_of(t->service)->lost_old_replica(t)) return true;
+    if (t->service->held || canary_lost_old_replica(t)) return true;
     list_each (it, &t->service->tasks) {
         const struct task *o = list_entry(it, struct task, service_link);
         if (can_serve(v, o, network) && !canary_is_unproven(o) && can_take_over_ports(t, o))

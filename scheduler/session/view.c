@@ -9,7 +9,6 @@
 #include "claims.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "proto/model/state_version.h"
 #include "proto/model/template.h"
 #include "scheduler/core/feature.h"
 #include "scheduler/state/data/volname.h"
@@ -259,8 +258,6 @@ static void add_tasks(struct build *b) {
 /* --- networks, services, facts --------------------------------------------------------------- */
 
 static void add_network(struct build *b, const struct network *n) {
-    /* An older node would route the LAN's subnet. Without the network, it does not start such tasks. */
-    if (n->macvlan && b->r->node->inventory->rules < RULES_MACVLAN) return;
     make_room(b);
     Orlop__ViewNetwork *out = fresh(b, &orlop__view_network__descriptor);
     if (!out) return;
@@ -321,7 +318,7 @@ static void list_endpoints(struct build *b, Orlop__ViewService *out, const struc
 
 /* A node that is not up sees its own tasks otherwise than all others do. */
 static bool sees_as_others(const struct node *n) {
-    return n->up && n->inventory->rules >= RULES_ENDPOINT_CHANGES;
+    return n->up;
 }
 
 static void add_endpoints(struct build *b, Orlop__ViewService *out, const struct service *svc,

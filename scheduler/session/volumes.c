@@ -136,7 +136,7 @@ void session_handle_volume_report(struct session *s, const Orlop__VolumeReport *
     struct sched *sched = s->agents->sched;
     const struct node *n = state_node(&sched->state, s->agent->name);
     if (!m || !n || (!m->n_missing && !n->has_lost)) return;
-    if (s->volumes_proposed || sched->state.rules < RULES_VOLUME_IDS) return;
+    if (s->volumes_proposed) return;
 
     SCOPED_ARENA(a, VOLUMES_BUDGET_BYTES);
     struct volume_reports x = {.session = s, .arena = &a};

@@ -4,7 +4,6 @@
 #include <errno.h>
 
 #include "proto/base/str.h"
-#include "proto/model/state_version.h"
 #include "scheduler/plan/predict.h"
 #include "scheduler/state/apply/apply.h"
 #include "scheduler/state/persist/state_codec.h"
@@ -63,7 +62,7 @@ static int begin_empty(struct simulation *m, struct err *why) {
     Orlop__EntryIncarnation inc = ORLOP__ENTRY_INCARNATION__INIT;
     Orlop__EntryRules rules = ORLOP__ENTRY_RULES__INIT;
     inc.inc = 1;
-    rules.rules = RULES_NEWEST;
+    rules.rules = STATE_VERSION_NEWEST;
     int r = sim__apply_entry(m, ORLOP__ENTRY__WHAT_INCARNATION, &inc, why);
     return r ? r : sim__apply_entry(m, ORLOP__ENTRY__WHAT_RULES, &rules, why);
 }

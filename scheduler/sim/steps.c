@@ -53,7 +53,7 @@ static int add_node(struct simulation *m, const Orlop__SimNodes *n, uint32_t i, 
     node_inventory.arch = arch;
     node_inventory.microvms = kvm;
     node_inventory.limits_disk = node_inventory.user_namespaces = true;
-    node_inventory.rules = RULES_NEWEST;
+    node_inventory.rules = STATE_VERSION_NEWEST;
     node_inventory.reports_devices = true;
     node_inventory.devices = gpus;
     node_inventory.device_aliases = &alias;

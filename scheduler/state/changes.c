@@ -5,7 +5,6 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "proto/model/state_version.h"
 #include "shares.h"
 
 void state__touch_service(struct state *s, struct service *svc) {

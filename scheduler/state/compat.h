@@ -1,121 +1,150 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Compatibility with released state versions (proto/model/state_version.h). Event loop only.
- * What apply does under these versions must never change; tests/unit/scheduler/test_replay.c checks that.
- * 1: Releases 0.1.0 and 0.2.0.
- * 2: A serving task stays until its replacement is ready, in any update order. Exit code 0 means "completed" only
- * for one-shot services. A lost node ends no replica permanently. Registry credentials are stored separately from
- * the app. Volume names have placeholders. Label constraints ignore case.
- * 3: Tenant quotas include objects awaiting removal, and bytes of secrets and configs. Port ranges skip the
- * cluster's ports. `kill` and `stop` work on an app that is being removed.
- * 4: The log records the key of every certificate; other keys are rejected.
- * 5: Without update_config, an update monitors its first replica longer. Apps have a share of the Raft snapshot
- * size. A restore keeps serving tasks, and ends when all nodes have reconnected. Nodes report why a task waits.
- * `kill` reaches replaced tasks. An old CA retires without waiting for absent users. A tenant is removed after its
- * volumes.
- * 6: A tenant's volume quota includes volumes without an app.
- * 7: New features: ports held only while running; container rename and in-place update; joining another app's
- * namespaces; conditional apply; priorities, affinities, packing and overcommit; batched task entries; sized and
- * growing networks; 15,000 nodes; jobs; autoscaling; stop signals; webhooks; tenant cpusets; API tokens; routes,
- * proxy nodes and certificates; snapshots and data swaps.
- * - Membership: CA rotation revokes tokens. A member keeps one key. `node.role == manager` means scheduler nodes,
- * and services with full docker.sock access are restricted to them. A restore that lacks a tenant removes its users.
- * - Tasks: a task that outlived its replacement is also replaced when its node is down. Cancelling a move ends the
- * unplaced replacement. One-offs never rerun, and do not return when an app's removal is undone. No task is
- * abandoned on a returning node. No update rolls back to an app that was being removed. A requested stop is not a
- * failed attempt, and resets the failure count. Unwanted tasks are not placed. A start time is never later than its
- * report. A removed node's tasks end in ID order.
- * - Volumes: tasks that need a volume on a node's former disk wait. Removing a node with an app's volume needs
- * force, and unbinds its volumes. A tenant's volume stays while a swap or an older container uses it, and no
- * revision undoes its removal. It is kept for rollback according to that service's own placeholders, which count
- * towards the limit. `down -v` examines a bounded number of names.
- * - Networks: a port belongs to one tenant regardless of address or mode, even when idle, but administrators keep
- * theirs. A released host-mode port does not block others from the node. An app whose explicit subnets exhaust the
- * pool for its other networks is rejected. Subnets that overlap a node's IP routes are allocated last, in the
- * default pool too. A network in which a container has an address cannot be removed; `scale` creates none. Tenants
- * leave manually created networks to administrators.
- * - Quotas: volumes and addresses count as allocated, each log file as at least 1 MiB, and one-offs for disk until
- * removed. A replica counts as its largest container, for disk even after exit. Growing a replica or volume is an
- * increase, whatever the same change frees. Quotas hold for concurrent changes and rollbacks, and the node share at
- * each assignment. A tenant over quota can scale down. Copying into a never-started container needs quota for its
- * root.
- * - Tenants: jobs and stored large responses are limited. A tenant cannot evict others' requests or removed volumes,
- * or update a running container in place. A removed tenant cannot create secrets, networks or one-offs. No update or
- * swap reverts to a forbidden isolation, and no update to a service without limits. */
+/* What `apply` needs to replay the logs of older releases. Event loop only.
+ *
+ * Each entry must have the effect, or get the refusal, that it had when it was logged. A gate is the state version
+ * (proto/model/upgrade.h) from which the rule in its comment holds. Only `apply` runs at a version below
+ * STATE_VERSION_PREVIOUS, so admission, the planner and queries need no gate. test_replay compares with each release. */
 #ifndef ORLOP_SCHEDULER_STATE_COMPAT_H
 #define ORLOP_SCHEDULER_STATE_COMPAT_H
 
 #include "proto/base/err.h"
-#include "proto/model/state_version.h"
 #include "raft.pb-c.h"
 
+/* clang-format off */
 enum {
-    RULES_SERVING_STAYS = 2,
-    RULES_TASK_PLACE = 2, /* capability only: all schedulers know this entry type and the next */
-    RULES_POOLS_SET = 2,
-    RULES_LOGINS_APART = 2,
-    RULES_LABELS_ANY_CASE = 2,
-    RULES_OWN_PORTS = 3,
-    RULES_KEYS_KNOWN = 4,
-    RULES_BYTES_OF_APPS = 5,
-    RULES_RESTORE_ENDS = 5,
-    RULES_RESTORE_KEEPS = 5,
-    RULES_TASK_WAITS = 5,
-    RULES_KILL_OLDER = 5,
-    RULES_CA_ENDS = 5,
-    RULES_TENANT_IS_EMPTY = 5,
-    RULES_VOLUMES_LEFT = 6,
-    RULES_PORTS_AT_RUN = 7,
-    RULES_IN_PLACE = 7,
-    RULES_PERIODIC = 7,
-    RULES_RENAME = 7,
-    RULES_STOP_SIGNAL = 7,
-    RULES_WEBHOOKS = 7,
-    RULES_BEARERS = 7,
-    RULES_TOKENS_END = 7,
-    RULES_ASKERS = 7, /* capability only: all schedulers know FOR_MEMBER */
-    RULES_VOLUMES_ON_NODES = 7,
-    RULES_SHARES_HOLD = 7,
-    RULES_SMALL_LOGS = 7,
-    RULES_CHOICE = 7,
-    RULES_RESTORE_PARTS = 7,
-    RULES_LESS_IS_ALLOWED = 7,
-    RULES_ONE_KEY = 7,
-    RULES_MANAGERS = 7,
-    RULES_MANY_TASKS = 7,
-    RULES_ONEOFFS_STAY_GONE = 7,
-    RULES_PORTS_OF_OTHERS = 7,
-    RULES_ONEOFFS_RUN_ONCE = 7,
-    RULES_ADDRESSES_COUNT = 7,
-    RULES_BACK_IN_QUOTA = 7,
-    RULES_NO_WAY_BACK = 7,
-    RULES_LARGE_NETWORKS = 7,
-    RULES_NETWORKS_GROW = 7,
-    RULES_MANY_NODES = 7,
-    RULES_RETURNING_TELLS = 7,
-    RULES_SNAPSHOTS = 7,
-    RULES_ENDPOINT_CHANGES = 7, /* capability only: the agent knows proto/model/endpoints.h */
-    RULES_LOST_VOLUMES = 7,
-    RULES_STOP_IS_NO_TRY = 7,
-    RULES_ENDED_COUNT = 7,
-    RULES_GONE_MAKES_NOTHING = 7,
-    RULES_POOL_IS_LEFT = 7,
-    RULES_LARGEST_COUNTS = 7,
-    RULES_LARGER_IS_MORE = 7,
-    RULES_WANTED_IS_PLACED = 7,
-    RULES_SITES_COME_LAST = 7,
-    RULES_ISOLATION_HOLDS = 7,
-    RULES_NETWORKS_IN_USE = 7,
-    RULES_REMOVED_IN_ORDER = 7,
-};
+    /* Release 0.3.0 */
+    RULES_SERVING_STAYS = 2, /* a serving task stays until its replacement is ready; only one-shot services complete */
+    RULES_LABELS_ANY_CASE = 2, /* label constraints ignore case */
+    RULES_SHARES = 3, /* quotas count disk, secrets and objects that are being removed */
+    RULES_OWN_PORTS = 3, /* port ranges skip the cluster's own ports */
+    RULES_BYTES_OF_APPS = 5, /* apps have a limit for their stored size */
+    RULES_CA_ENDS = 5, /* an old CA retires without waiting for absent users */
+    RULES_FIRST_IS_TRIED = 5, /* without update_config, the first replica is monitored longer */
+    RULES_KILL_OLDER = 5, /* `kill` reaches replaced tasks */
+    RULES_RESTORE_ENDS = 5, /* a restore ends when all nodes have reconnected */
+    RULES_RESTORE_KEEPS = 5, /* a restore keeps the tasks that are serving */
+    RULES_TASK_WAITS = 5, /* a task records why it waits on its node */
+    RULES_TENANT_IS_EMPTY = 5, /* a tenant with volumes cannot be removed */
+    RULES_VOLUMES_LEFT = 6, /* a tenant's quota counts volumes without an app */
+    RULES_ADDRESSES_COUNT = 7, /* a released address records its former owner */
+    RULES_BACK_IN_QUOTA = 7, /* the rollback of an update must fit the quota */
+    RULES_CHOICE = 7, /* snapshots contain the placement settings */
+    RULES_ENDED_COUNT = 7, /* ended containers count towards the disk quota */
+    RULES_GONE_MAKES_NOTHING = 7, /* a removed tenant or node gets no new objects */
+    RULES_ISOLATION_HOLDS = 7, /* no change returns to an isolation that the tenant may not use */
+    RULES_KEPT_GOES_ON = 7, /* a task that outlived its replacement leaves a node that is down */
+    RULES_LARGER_IS_MORE = 7, /* a larger replica or volume is an increase, whatever the change frees */
+    RULES_LARGEST_COUNTS = 7, /* a replica counts as its largest container */
+    RULES_LARGE_NETWORKS = 7, /* a new network is as large as its app needs */
+    RULES_LESS_IS_ALLOWED = 7, /* a tenant over its quota can scale down */
+    RULES_LOST_VOLUMES = 7, /* tasks wait for a volume on a node's former disk */
+    RULES_MANAGERS = 7, /* `node.role == manager` means scheduler nodes */
+    RULES_MANY_NODES = 7, /* the limit of nodes is 15,000 instead of 10,000 */
+    RULES_MANY_TASKS = 7, /* one entry can create many tasks */
+    RULES_MOVE_CALLED_OFF = 7, /* cancelling a move ends the unplaced replacement */
+    RULES_NETWORKS_GROW = 7, /* subnets leave room to grow, and skip their former broadcast addresses */
+    RULES_NETWORKS_IN_USE = 7, /* a network with a container's address cannot be removed */
+    RULES_NO_WAY_BACK = 7, /* no update rolls back to an app that was being removed */
+    RULES_ONEOFFS_RUN_ONCE = 7, /* a one-off never runs again */
+    RULES_ONEOFFS_STAY_GONE = 7, /* one-offs do not return when their app's removal is undone */
+    RULES_PERIODIC = 7, /* jobs and autoscaling are accepted, and have limits */
+    RULES_POOL_IS_LEFT = 7, /* explicit subnets must leave room for the app's other networks */
+    RULES_PORTS_AT_RUN = 7, /* a standalone container holds its ports only while it runs */
+    RULES_PORTS_OF_OTHERS = 7, /* a port belongs to one tenant, whatever its address and mode */
+    RULES_REMOVED_IN_ORDER = 7, /* a removed node's tasks end in the order of their IDs */
+    RULES_RESTORE_PARTS = 7, /* a restore that lacks a tenant removes its users */
+    RULES_RETURNING_TELLS = 7, /* no task is abandoned on a node that is returning */
+    RULES_ROUTES = 7, /* routes claim their hosts, and count towards quotas */
+    RULES_SHARES_HOLD = 7, /* apply checks tenants' shares again, for concurrent changes */
+    RULES_SITES_COME_LAST = 7, /* subnets that overlap a node's IP routes are allocated last */
+    RULES_SMALL_LOGS = 7, /* each log file counts as at least 1 MiB */
+    RULES_SNAPSHOTS = 7, /* scheduled snapshots are accepted */
+    RULES_STARTS_ARE_PAST = 7, /* a start time is never later than its report */
+    RULES_STOP_IS_NO_TRY = 7, /* a requested stop is not a failed attempt */
+    RULES_STOP_SIGNAL = 7, /* `stop` can choose the signal */
+    RULES_TOKENS_END = 7, /* a CA rotation revokes join tokens */
+    RULES_VOLUMES_ON_NODES = 7, /* quotas count the volumes on nodes, not the declared ones */
+    RULES_WANTED_IS_PLACED = 7, /* a task that is no longer wanted is not placed */
 
+    /* Release 0.4.0 */
+    RULES_CANARY = 8, /* an update can have a canary stage */
+    RULES_DEAD_NODES = 8, /* stateless replicas are removed without their dead node */
+    RULES_DEVICES = 8, /* placement counts GPUs and generic resources */
+    RULES_EGRESS = 8, /* a running container with an egress policy is not changed in place */
+    RULES_HISTORY = 8, /* revisions record their authors, and where logs are retained */
+    RULES_INDEPENDENT = 8, /* a stuck replica, job run or volume blocks nothing else */
+    RULES_IPV6 = 8, /* networks with IPv6 are accepted */
+    RULES_LAST_GOOD = 8, /* replacements use the last revision that passed its gates */
+    RULES_LEADER_ADMITS = 8, /* a changed MTU reaches the nodes */
+    RULES_NETWORK_RETURNS = 8, /* a rollback returns to the network of the old replicas */
+    RULES_ONLY_COPY = 8, /* removing a node with the only copy of data needs --force */
+    RULES_PRE_START = 8, /* `up` does not repeat completed pre_start steps */
+    RULES_SINGLE_REPLICA = 8, /* a definition that allows one replica limits any count */
+    RULES_SUSPEND = 8, /* the memory of a suspended micro-VM counts towards the disk quota */
+    RULES_USERNS = 8, /* placement needs a node with user namespaces */
+
+    /* Release 0.5.0 */
+    RULES_ACCEPTED = 9, /* only a rollout runs a release that is not accepted */
+    RULES_DATA_RECORDS = 9, /* data outlives its app in the inventory and in backups */
+    RULES_FIRST_REPORT = 9, /* tasks created after a restore are not lost before their node knows them */
+    RULES_IDLE_STANDALONE = 9, /* `network rm` and `update` work with a container that is not running */
+    RULES_JOIN_TOKENS = 9, /* join tokens and API tokens have separate limits */
+    RULES_KEEP_REPLACED = 9, /* a restore can follow a failed one whose replaced data is saved */
+    RULES_KILL_PENDING = 9, /* `kill` also stops a replica that has no node yet */
+    RULES_LABEL_COUNT = 9, /* the limit of node labels counts those left after a request */
+    RULES_OLD_MOUNTS = 9, /* the data inventory also reads the mounts of outdated replicas */
+    RULES_PROVEN = 9, /* a backup records which services have worked */
+    RULES_RESTORE_CORDONED = 9, /* a restored replica starts on the cordoned node with its data */
+    RULES_RESTORE_MISSING = 9, /* the restore of a cluster cannot be undone */
+    RULES_SOURCES = 9, /* revisions record their commits */
+    RULES_STANDBY = 9, /* a service with a standby, and its one-offs, need a lease */
+    RULES_STATUS_FLAGS = 9, /* a task's status keeps `unmonitored` and `setup_blocked` */
+    RULES_STOPPED_QUOTA = 9, /* stopped containers release their CPU and memory quota */
+    RULES_SWAP_USER = 9, /* a restore records its user */
+    RULES_TASK_DATA = 9, /* anonymous volumes and suspended micro-VMs pin their replica */
+    RULES_TENANT_IMAGES = 9, /* the names of tenants' images are never evicted */
+    RULES_TENANT_NETWORKS = 9, /* a tenant may have 128 networks instead of 64 */
+    RULES_TENANT_TOKENS = 9, /* each tenant has its own limit of API tokens */
+    RULES_USERS = 9, /* revoking a certificate revokes its user's tokens */
+
+    /* Release 0.6.0 */
+    RULES_CACHES = 10, /* anonymous volumes that are caches do not pin their replica */
+    RULES_CLONE_RECORDS = 10, /* a removed clone leaves a record */
+    RULES_COMMIT_MIGRATES = 10, /* a commit repeats the migrations of the services that it changes */
+    RULES_EXPIRED_TAGS = 10, /* a tag that garbage collection has removed leaves no record */
+    RULES_LARGER_LIMITS = 10, /* more snapshots, routes, sources, secrets, tokens and networks */
+    RULES_LOG_SEARCH = 10, /* the state records which logs were lost */
+    RULES_LONG_HISTORY = 10, /* an app keeps up to STATE_HISTORY_MAX older revisions */
+    RULES_ROUTE_REMOVALS = 10, /* the state records when a node stopped serving routes */
+    RULES_SANDBOX_RECIPES = 10, /* sandboxes have their own quotas, and template builds */
+    RULES_SECOND_COPIES = 10, /* no replica gets a second copy of a volume */
+    RULES_SHARED_BACKUPS = 10, /* backups include volumes that several apps use */
+    RULES_STORED_RELEASE = 10, /* an app stores its accepted release, and at most one candidate */
+    RULES_SURVIVOR_RESTARTS = 10, /* a container that outlived its replacement keeps its files */
+};
+/* clang-format on */
+
+/* The rest is in scheduler/legacy. */
+
+struct arena;
+struct node;
+struct spec_service;
 struct state;
 
-/* Applies an EntryRules: raises the state version, and migrates the state. */
+/* Raises the state version, and migrates the state. */
 int compat_upgrade(struct state *s, const Orlop__EntryRules *e, struct err *why);
+/* Adds to E what the schedulers of S's version may disagree on. E borrows from S and A. -ENOMEM. */
+must_use int compat_complete_upgrade_entry(const struct state *s, struct arena *a,
+                                           Orlop__EntryRules *e);
 
-/* Admission during an upgrade. -ENOTSUP: an older scheduler or agent would handle the request differently. */
-must_use int compat_admit_app(const struct state *s, const Orlop__App *a, struct err *why);
-must_use int compat_admit_tenant(const struct state *s, const Orlop__TenantSetRequest *r,
-                                 struct err *why);
+/* Clears the fields of E's message that S's version ignored. -ENOTSUP if that version refused such entries. */
+must_use int compat_convert_entry(const struct state *s, const Orlop__Entry *e, struct err *why);
+
+/* These fail if the recorded release of a node, or the state version, lacked the feature. */
+must_use int compat_check_placement(const struct node *n, const struct spec_service *def,
+                                    struct err *why);
+must_use int compat_check_macvlan(const struct state *s, struct err *why);
+must_use int compat_check_tenant_ipv6(const struct state *s, struct err *why);
+must_use int compat_check_network_growth(const struct state *s, struct err *why);
 
 #endif

@@ -69,9 +69,7 @@ struct token_counts {
 };
 struct token_counts identities_count_tokens(const struct state *s, int64_t now_ms);
 size_t identities_api_tokens_max(const struct state *s);
-/* Admission: rejects API tokens while an older scheduler would treat them as join tokens. */
-must_use int identities_admit_token_create(const struct state *s,
-                                           const Orlop__TokenCreateRequest *r, struct err *why);
+must_use int identities_admit_token_create(const Orlop__TokenCreateRequest *r, struct err *why);
 /* Admission: checks the member limit for TENANT ("": none), counting removed members with unexpired certificates.
  * Leaves one row free, because apply cannot renew in a full table. */
 must_use int identities_check_member_limit(const struct state *s, const char *tenant,

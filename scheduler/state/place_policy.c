@@ -5,7 +5,6 @@
 #include <stdio.h>
 
 #include "changes.h"
-#include "proto/model/state_version.h"
 
 void place_policy_to_message(const struct placing *p, Orlop__Placing *ret) {
     orlop__placing__init(ret);
@@ -31,23 +30,9 @@ int place_policy_update_from_message(struct placing *p, const Orlop__Placing *m,
     return 0;
 }
 
-int place_policy_check_state_version(const struct state *s, const char *what, struct err *why) {
-    if (s->rules >= RULES_CHOICE) return 0;
-    return err_say(why, -ENOTSUP, "some schedulers do not support %s: upgrade them all first",
-                   what);
-}
-
-int place_policy_admits(const struct state *s, const Orlop__App *a, struct err *why) {
-    for (size_t i = 0; i < a->n_services; i++)
-        if (a->services[i]->choice)
-            return place_policy_check_state_version(s, "priority, prefer and avoid", why);
-    return 0;
-}
-
 int apply__node_placement(struct state *s, const Orlop__NodePlacementRequest *r, struct err *why) {
     char text[96];
-    int e = place_policy_check_state_version(s, "`orlop node placement`", why);
-    if (!e) e = place_policy_update_from_message(&s->placing, r->placing, why);
+    const int e = place_policy_update_from_message(&s->placing, r->placing, why);
     if (e < 0) return e;
     derived_invalidate(s);
     snprintf(text, sizeof text, "%s; reservations up to %u%% of CPU, %u%% of memory",

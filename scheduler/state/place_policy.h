@@ -28,10 +28,5 @@ must_use int place_policy_update_from_message(struct placing *p, const Orlop__Pl
                                               struct err *why);
 must_use int apply__node_placement(struct state *s, const Orlop__NodePlacementRequest *r,
                                    struct err *why);
-/* Returns -ENOTSUP, naming the feature WHAT, until all schedulers support placement policies. */
-must_use int place_policy_check_state_version(const struct state *s, const char *what,
-                                              struct err *why);
-/* The same if A uses priority, prefer or avoid. */
-must_use int place_policy_admits(const struct state *s, const Orlop__App *a, struct err *why);
 
 #endif

@@ -5,7 +5,6 @@
 
 #include "proto/base/str.h"
 #include "proto/model/check_bounds.h"
-#include "proto/model/state_version.h"
 #include "rules.h"
 #include "scheduler/state/placement/rules_place.h"
 

@@ -10,7 +10,6 @@
 #include "proto/model/constraint.h"
 #include "proto/model/microvm.h"
 #include "proto/model/shared_ns.h"
-#include "proto/model/state_version.h"
 #include "proto/model/userns_mode.h"
 #include "scheduler/state/nodes/devices.h"
 #include "scheduler/state/nodes/node_support.h"

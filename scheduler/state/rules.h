@@ -4,10 +4,9 @@
 #ifndef ORLOP_SCHEDULER_STATE_RULES_H
 #define ORLOP_SCHEDULER_STATE_RULES_H
 
-#include "proto/model/state_version.h"
 #include "state.h"
 
-/* Whether the state version (proto/model/state_version.h) is at least NUMBER. */
+/* Whether the state version (compat.h) is at least NUMBER. */
 static inline bool state_version_at_least(const struct service *svc, uint32_t number) {
     return svc->app->state->rules >= number;
 }

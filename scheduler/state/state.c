@@ -6,7 +6,6 @@
 
 #include "place_policy.h"
 #include "proto/base/str.h"
-#include "proto/model/state_version.h"
 #include "proto/model/tenant.h"
 
 void state_init(struct state *s) {

@@ -22,6 +22,7 @@
 #include "proto/model/limits.h"
 #include "proto/model/pools.h"
 #include "proto/model/tenant.h"
+#include "proto/model/upgrade.h"
 #include "raft.pb-c.h"
 #include "slots.h"
 #include "spec.h"
@@ -41,7 +42,7 @@ enum {
     STATE_TENANTS_VOLUMES_GONE_MAX = 1024, /* of all tenants */
     STATE_LABELS_MAX = 256,                /* per node */
     STATE_NODES_MAX = SLOTS_MAX,           /* their numbers are slots of global services */
-    STATE_NODES_MAX_BEFORE = 10000,        /* before RULES_MANY_NODES */
+    STATE_NODES_MAX_BEFORE = 10000,        /* up to state version 6 */
     STATE_HOMES_MAX = 65536,
     STATE_IMAGES_MAX = 4096,    /* names of images */
     STATE_COOLDOWN_MS = 120000, /* cooldown before an address is reused */
@@ -365,7 +366,7 @@ struct budget_cache {
 struct state {
     uint64_t inc, applied_idx; /* inc: the incarnation, which a restore increments */
     bool restored;             /* ever restored from a backup: nodes may know a higher INC */
-    uint32_t rules;            /* the state version (proto/model/state_version.h), from 0 */
+    uint32_t rules;            /* the state version (proto/model/upgrade.h), from 0 */
     bool admitted; /* the entry being applied has passed the policy checks on the leader */
     ProtobufCBinaryData audit; /* Entry.audit of the client write being applied */
     int64_t now_ms;

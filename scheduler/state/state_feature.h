@@ -49,8 +49,6 @@ struct state_feature {
 
     /* --- apps --- */
 
-    /* Admission of a deployment, before APP is merged with the current revision. */
-    int (*admit_app)(const struct state *s, const Orlop__App *app, struct err *why);
     /* Checks and may edit P, the unsealed next revision of A (NULL for a new app). */
     int (*prepare_revision)(const struct state *s, const struct app *a, struct spec *p,
                             bool at_admission, struct err *why);

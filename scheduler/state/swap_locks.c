@@ -4,7 +4,6 @@
 #include <errno.h>
 
 #include "proto/base/str.h"
-#include "proto/model/state_version.h"
 #include "rows.h"
 
 const Orlop__Swap *snaps_find_app_swap(const struct state *s, const char *app) {
@@ -32,10 +31,6 @@ const char *snaps_swap_kind_name(const Orlop__Swap *w) {
                                                 : "rollback";
 }
 
-const char *swaps_cli_command_name(const struct state *s) {
-    return s->rules >= RULES_KEEP_REPLACED ? "restore" : "app rollback";
-}
-
 bool swaps_is_undo_stopping_tasks(const Orlop__Swap *w) {
     return w && w->back && w->phase == ORLOP__SWAP__PHASE__STOPPING;
 }
@@ -51,9 +46,9 @@ int swaps_check_none_in_progress(const struct state *s, const char *app, struct 
     const Orlop__Swap *w = snaps_find_app_swap(s, app);
     if (!w || w->phase >= ORLOP__SWAP__PHASE__STARTING) return 0;
     if (swaps_is_undo_stopping_tasks(w)) return refuse_in_undo(w, why);
-    return err_say(why, -EBUSY, "a %s of app %s is under way: wait for it, or `orlop %s %s --undo`",
-                   snaps_swap_kind_name(w), tenant_bare(app), swaps_cli_command_name(s),
-                   tenant_bare(app));
+    return err_say(why, -EBUSY,
+                   "a %s of app %s is under way: wait for it, or `orlop restore %s --undo`",
+                   snaps_swap_kind_name(w), tenant_bare(app), tenant_bare(app));
 }
 
 int swaps_check_removal(const struct state *s, const char *app, struct err *why) {
@@ -68,11 +63,11 @@ int swaps_check_removal(const struct state *s, const char *app, struct err *why)
 int swaps_check_volume(const struct state *s, const char *volume, struct err *why) {
     const Orlop__Swap *w = snaps_swap_of_volume(s, volume);
     if (!w) return 0;
-    return err_say(why, -EBUSY,
-                   "volume %s is kept for the %s of app %s until the app runs, or until `orlop %s "
-                   "--accept` or `--undo`",
-                   tenant_bare(volume), snaps_swap_kind_name(w), tenant_bare(w->app),
-                   swaps_cli_command_name(s));
+    return err_say(
+        why, -EBUSY,
+        "volume %s is kept for the %s of app %s until the app runs, or until `orlop restore "
+        "--accept` or `--undo`",
+        tenant_bare(volume), snaps_swap_kind_name(w), tenant_bare(w->app));
 }
 
 const struct node *snaps_swap_node(const struct state *s, const struct service *svc,

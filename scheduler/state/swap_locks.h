@@ -35,8 +35,6 @@ const Orlop__Swap *snaps_swap_of_volume(const struct state *s, const char *volum
 bool swaps_is_undo_stopping_tasks(const Orlop__Swap *w);
 /* -EBUSY if a swap of APP has started and not yet installed its revision. */
 must_use int swaps_check_none_in_progress(const struct state *s, const char *app, struct err *why);
-/* The command with --undo and --accept, for messages. The state stores those, so old logs keep the old name. */
-const char *swaps_cli_command_name(const struct state *s);
 /* -EBUSY if a swap prevents the removal of APP. */
 must_use int swaps_check_removal(const struct state *s, const char *app, struct err *why);
 /* -EBUSY if an unfinished swap locks a tenant's VOLUME. */

@@ -30,7 +30,7 @@
 #include "proto/identity/cert.h"
 #include "proto/identity/identity.h"
 #include "proto/identity/token.h"
-#include "proto/model/state_version.h"
+#include "proto/model/upgrade.h"
 #include "tests/lib/manifest_text.h"
 
 enum { PORT = 7000, HEARTBEAT_MS = 1000, SETTLE_MS = 5000, REOPEN_MS = 1000, GIVE_UP_MS = 300000 };
@@ -85,7 +85,7 @@ static void session_send_hello(void *ctx) {
     inv.arch = arch;
     inv.memory_bytes = UINT64_C(8) << 30;
     inv.cpu_millis = 4000;
-    inv.rules = RULES_NEWEST;
+    inv.rules = STATE_VERSION_NEWEST;
     h.node = a->name;
     h.store = (ProtobufCBinaryData){sizeof a->store, a->store};
     h.boot = 1;

@@ -149,7 +149,7 @@ static void add_app(struct state *s, uint32_t first) {
 
 static void make(struct state *s) {
     state_init(s);
-    s->rules = RULES_NEWEST;
+    s->rules = STATE_VERSION_NEWEST;
     chance = 88172645463325252u;
     for (uint32_t i = 1; i <= n_nodes; i++) add_node(s, i);
     for (uint32_t i = 0; i < n_services; i++)

@@ -32,6 +32,6 @@ fi
 # Only the rollout knows the candidate release, and nothing depends on the code for old state versions.
 forbid scheduler '.*candidate\.h' 'state/release/|state/apply/apply_(release|decision).c|plan/release.c|legacy/'
 forbid scheduler 'scheduler/legacy/'
-forbid scheduler '.*rules_update\.h' 'state/release/|state/apply/apply.c|plan/rollout.c' # others use replica_rules.h
+forbid scheduler/state '.*rules_update\.h' 'release/|apply/apply.c' # apply uses replica_rules.h, which knows the old state versions
 tests/check/circles agent cli proto runtime scheduler || bad=1
 exit $bad

@@ -25,7 +25,7 @@ static const struct state *new_cluster(void) {
     const Orlop__Inventory inventory = ORLOP__INVENTORY__INIT;
     if (s.applied_idx) return &s;
     state_init(&s);
-    s.rules = RULES_NEWEST;
+    s.rules = STATE_VERSION_NEWEST;
     made_node(&s, "new", &inventory, NULL, 0);
     return &s;
 }

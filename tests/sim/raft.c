@@ -341,6 +341,10 @@ int store_confirm_leadership(struct store *s, void (*cb)(void *ctx, int status),
 
 /* --- life ------------------------------------------------------------------------------------ */
 
+/* The simulated log takes its snapshots at random. */
+void store_request_snapshot(struct store *) {
+}
+
 int store_open(uv_loop_t *loop, const char *dir, const struct store_ops *ops, void *ctx,
                struct store **ret, struct err *err) {
     (void) loop;

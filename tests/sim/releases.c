@@ -10,6 +10,7 @@
 #include "check.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/state/release/canary.h"
+#include "scheduler/state/release/release.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
 
@@ -68,8 +69,7 @@ void check_release(const struct change *c) {
 
 /* NOLINTBEGIN(bugprone-reserved-identifier) */
 typeof(sched_propose_one) __real_sched_propose_one, __wrap_sched_propose_one;
-typeof(compat_upgrade) __real_compat_upgrade, __wrap_compat_upgrade;
-typeof(plan_state_version) __real_plan_state_version, __wrap_plan_state_version;
+typeof(release_job_spec) __real_release_job_spec, __wrap_release_job_spec;
 
 /* No simulated node has a proxy, so the leader would promote at once. This makes a stage last until the faults end. */
 int __wrap_sched_propose_one(struct sched *s, Orlop__Entry__WhatCase what, void *body,
@@ -78,17 +78,9 @@ int __wrap_sched_propose_one(struct sched *s, Orlop__Entry__WhatCase what, void 
     return __real_sched_propose_one(s, what, body, done, ctx);
 }
 
-static bool stays_at_version_8(void) {
-    return sim.naive && str_eq(sim.naive, "version-8");
-}
-
-int __wrap_compat_upgrade(struct state *s, const Orlop__EntryRules *e, struct err *why) {
-    Orlop__EntryRules limited = *e;
-    if (stays_at_version_8()) limited.rules = 8;
-    return __real_compat_upgrade(s, &limited, why);
-}
-
-void __wrap_plan_state_version(struct plan *p) {
-    if (!stays_at_version_8()) __real_plan_state_version(p);
+const struct spec *__wrap_release_job_spec(const struct service *job) {
+    const struct spec *newest = job->app->release.newest;
+    const bool is_naive = sim.naive && str_eq(sim.naive, "newest-job");
+    return is_naive && spec_find(newest, job->name) ? newest : __real_release_job_spec(job);
 }
 /* NOLINTEND(bugprone-reserved-identifier) */

@@ -6,7 +6,6 @@
 #include "scheduler/core/sched.h" /* before check.h */
 
 #include "check.h"
-#include "proto/model/state_version.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/features/snapshots/state/rollback.h"
 #include "scheduler/features/snapshots/state/selection.h"
@@ -31,21 +30,12 @@ static void take_snapshot(struct sched *s, const struct app *a, char *name) {
     selection_fini(&c);
 }
 
-static void set_agent_versions(struct state *s, uint32_t rules) {
-    void *n;
-    for (size_t i = 0; map_next(&s->nodes, &i, NULL, &n);)
-        ((struct node *) n)->inventory->rules = rules;
-}
-
 static void restore(struct sched *s, const Orlop__Snap *snap) {
     static uint8_t client_id[16] = {9};
     Orlop__SwapBeginRequest r = ORLOP__SWAP_BEGIN_REQUEST__INIT;
     Orlop__RequestId id = ORLOP__REQUEST_ID__INIT;
     SCOPED_ARENA(arena, PB_LIST_BUDGET_BYTES);
-    /* Simulated agents report version 0, for which a restore during an update is refused. */
-    set_agent_versions(&s->state, RULES_NEWEST);
     int e = rollback_plan(&arena, &s->state, snap, &r, &(struct err){0});
-    set_agent_versions(&s->state, 0);
     if (e < 0) return;
     id.client = (ProtobufCBinaryData){sizeof client_id, client_id};
     id.number = r.swap->id = sim.order;

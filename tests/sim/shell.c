@@ -39,6 +39,7 @@
 #include "agent/volumes/mount_helper.h"
 #include "check.h"
 #include "proto/base/mem.h"
+#include "proto/model/upgrade.h"
 #include "runtime/container/cgroup.h"
 #include "sim.h"
 
@@ -656,6 +657,7 @@ int host_subnets_scan(struct host_subnets *ret, struct err *err) {
 int inventory_fill(struct arena *a, const struct inventory_net *net, Orlop__Inventory *ret) {
     (void) net;
     orlop__inventory__init(ret);
+    ret->rules = STATE_VERSION_NEWEST;
     ret->hostname = arena_strdup(a, "host");
     ret->memory_bytes = UINT64_C(4) << 30;
     ret->cpu_millis = 4000;

@@ -9,8 +9,8 @@ for f in *.txt; do
         bad=1
     }
 done
-if ! "$1" --naive version-8 --seeds 19-219 2>&1 | grep -q "VIOLATED I38"; then
-    echo "I38 does not fail with the rules of state version 8"
+if ! "$1" --naive newest-job --seeds 19-219 2>&1 | grep -q "VIOLATED I38"; then
+    echo "I38 does not fail when jobs run the newest release"
     bad=1
 fi
 rm -f /tmp/.orlop-sim-$$

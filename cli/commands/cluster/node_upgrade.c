@@ -9,6 +9,7 @@
 #include "cli/operations/hosts/membership.h"
 #include "node_setup.h"
 #include "proto/base/mem.h"
+#include "proto/model/upgrade.h"
 #include "proto/platform/host_programs.h"
 
 static const struct usage usage = {
@@ -79,6 +80,13 @@ static int check_target_and_set_order(const struct upgrade *u, struct target *t)
         return cli_fail(
             EXIT_FAILED,
             "node %s runs %s, which is newer than %s; 'orlop help install' explains downgrades",
+            n->name, n->inventory->version, release.version);
+    if (n && n->inventory && version_is_older(n->inventory->version, RELEASE_PREVIOUS) &&
+        version_is_older(RELEASE_PREVIOUS, release.version))
+        return cli_fail(
+            EXIT_FAILED,
+            "node %s runs %s, which cannot run beside %s; upgrade all nodes to " RELEASE_PREVIOUS
+            " first",
             n->name, n->inventory->version, release.version);
     if (!n || !membership_is_ready(n) || !*h->installed || has_release(h, &release))
         t->turn = TURN_UNFINISHED;

@@ -12,7 +12,6 @@
 #include "proto/base/str.h"
 #include "proto/codec/list_limit.h"
 #include "proto/model/method.h"
-#include "proto/model/state_version.h"
 #include "scheduler/api/scope.h"
 #include "scheduler/fanout/fanout.h"
 #include "scheduler/features/descriptors.h"
@@ -41,13 +40,6 @@ static const char *audit_action_name(uint32_t method) {
     for (size_t i = 0; i < array_len(names); i++)
         if (names[i].method == method) return names[i].name;
     return NULL;
-}
-
-/* Clients up to 0.5 send a rollback as a deployment without a canary. */
-static uint32_t recorded_method(const struct method *m, const ProtobufCMessage *req) {
-    const bool is_rollback = m->number == ORLOP__METHOD__APP_APPLY &&
-                             ((const Orlop__AppApplyRequest *) req)->skip_canary;
-    return is_rollback ? ORLOP__HISTORY_METHOD__APP_ROLLBACK : m->number;
 }
 
 /* The name of this scheduler's node while its agent is not connected, as after a restart or an election. */
@@ -79,14 +71,6 @@ static const char *identify_caller(const struct sched *s, struct bus_stream *str
     return role_name(ROLE_ADMIN);
 }
 
-/* Agents up to release 0.5 collect unused images with the method of `orlop image prune`. */
-static bool is_garbage_collection(const struct scope *q, const ProtobufCMessage *req) {
-    bool from_node =
-        (q->role == ROLE_NONE || q->role == ROLE_SCHEDULER) && !*q->local_user && !*q->task;
-    return from_node && req->descriptor == &orlop__image_prune_request__descriptor &&
-           ((const Orlop__ImagePruneRequest *) req)->until_roomy;
-}
-
 /* The tenant that the request acts for, or on. */
 static const char *affected_tenant(const struct scope *q, const ProtobufCMessage *req) {
     const Orlop__TenantSetRequest *set = (const void *) req;
@@ -115,9 +99,8 @@ static int begin_record(struct sched *s, struct bus_stream *stream, const struct
     bool changes = m->effect == METHOD_WRITES && m->number != ORLOP__METHOD__PORT_FORWARD &&
                    m->number != ORLOP__SANDBOX_METHOD__SANDBOX_CONNECT &&
                    m->number != ORLOP__SANDBOX_METHOD__SANDBOX_TIMEOUT;
-    const char *action = changes ? audit_action_name(recorded_method(m, req)) : NULL;
-    if (!action || !s->ready || s->state.rules < RULES_AUDIT || is_garbage_collection(q, req))
-        return 0;
+    const char *action = changes ? audit_action_name(m->number) : NULL;
+    if (!action || !s->ready) return 0;
     struct {
         Orlop__AuditRecord m;
         char user[USER_MAX], target[AUDIT_TARGET_MAX];
@@ -172,10 +155,6 @@ static void list_records(struct sched *s, struct bus_stream *stream, const Proto
     const struct audit_log *log = &s->problems->journal.audit;
     Orlop__AuditList m = ORLOP__AUDIT_LIST__INIT;
     SCOPED_ARENA(a, AUDIT_LIST_BYTES);
-    if (s->state.rules < RULES_AUDIT) {
-        bus_fail(stream, -ENOTSUP, "the audit log starts when all schedulers are upgraded");
-        return;
-    }
     if (!(m.records = audit_log_list(log, &a))) {
         bus_fail(stream, -ENOMEM, "out of memory");
         return;

@@ -15,7 +15,6 @@
 #include "proto/base/mem.h"
 #include "proto/identity/passphrase.h"
 #include "proto/model/backup.h"
-#include "proto/model/state_version.h"
 #include "scheduler/cluster/cluster.h"
 #include "scheduler/features/snapshots/snap_gc.h"
 #include "scheduler/features/snapshots/state/selection.h"
@@ -58,8 +57,6 @@ static int admit_op(const struct sched *s, enum op_role role, struct err *why) {
                                         [OP_RESTORES] = "restore",
                                         [OP_PRUNES] = "deletion of expired backups"};
     size_t n = 0;
-    if (s->state.rules < RULES_BACKUPS)
-        return err_say(why, -ENOTSUP, "backups need this version of Orlop on all schedulers");
     list_each (it, &backups_leader(s)->ops) {
         const struct operation *op = &list_entry(it, struct backup_op, link)->base;
         enum op_role other = kind_of(op)->role;

@@ -350,7 +350,7 @@ static int replace_state(struct operation *op) {
     x->incarnation = op->sched->state.inc + 1;
     op->detached = true;
     op_progress(op, "restoring the cluster state");
-    return op_propose(op, ORLOP__ENTRY__WHAT_RESTORE, &e, restore_apps);
+    return op_propose_restore(op, &e, restore_apps);
 }
 
 static const char *image_name_of(const Orlop__Snapshot *state, const char *digest) {

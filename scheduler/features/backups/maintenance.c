@@ -45,9 +45,6 @@ static int store_passphrase(struct operation *op) {
 static int start_passphrase_change(struct operation *op) {
     const Orlop__BackupPassphraseRequest *q = backup_of(op)->input;
     auto_passphrase struct passphrase parsed = {0};
-    if (op->sched->state.rules < RULES_BACKUP_KEYRINGS)
-        return err_say(&op->err, -ENOTSUP,
-                       "changing the passphrase needs this version of Orlop on all schedulers");
     if (!op_require_active_backups(op) || check_backup_passphrase(q->passphrase, &op->err) < 0)
         return op->err.code;
     passphrase_parse(q->passphrase, strlen(q->passphrase), &parsed);

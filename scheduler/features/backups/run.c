@@ -15,7 +15,6 @@
 #include "proto/base/mem.h"
 #include "proto/model/backup.h"
 #include "proto/model/microvm.h"
-#include "proto/model/state_version.h"
 #include "restore_room.h"
 #include "scheduler/features/snapshots/snap_capture.h"
 #include "scheduler/state/previews.h"
@@ -298,16 +297,13 @@ static int capture_app(struct operation *op) {
     const char *name = x->app->status->app, *node;
     const struct state *s = &op->sched->state;
     const struct app *a = data_deployed_app(s, name);
-    if (a ? !coverage_has_app(a) : s->rules < RULES_DATA_RECORDS)
-        return op_delay(op, 0, run_next_backup_step);
+    if (a && !coverage_has_app(a)) return op_delay(op, 0, run_next_backup_step);
     op->on_error = retry_or_skip_failed_app;
     if (backups_is_restoring(s, name))
         return err_say(&op->err, -ENODATA, "its data has not been restored yet");
     x->chosen = true;
     int r = contents_select_app_data(&x->choice, s, name, &x->catalog, &op->err);
     if (r < 0) return r;
-    if (x->choice.unavailable.code && s->rules < RULES_DATA_RECORDS)
-        return err_say(&op->err, x->choice.unavailable.code, "%s", x->choice.unavailable.text);
     if (!x->choice.n_places) return app_saved(op);
     x->n_known_notes = x->choice.snap.n_left_out;
     if (!x->tries) op_progress(op, "%s: taking a snapshot", name);

@@ -15,8 +15,7 @@ enum { PINNED_LISTED_MAX = 1000 };
 
 /* The task whose anonymous volumes would keep SVC down with its node, or NULL. Other replicas than the first are caches. */
 static const struct task *find_pinning_task(const struct service *svc) {
-    if (map_len(&svc->app->state->nodes) < 2 || !state_version_at_least(svc, RULES_CACHES))
-        return NULL;
+    if (map_len(&svc->app->state->nodes) < 2) return NULL;
     const struct task *t = data_pinned_only_by_anonymous_volumes(svc, 1);
     return t && !data_policy_is_cache(t) ? t : NULL;
 }

@@ -6,7 +6,6 @@
 #include "build.pb-c.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "proto/model/setting_versions.h"
 #include "scheduler/fanout/fanout.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/rules.h"
@@ -57,8 +56,7 @@ int builds_pick_candidate(const struct build_candidate *v, size_t n, struct err 
 }
 
 static bool can_build_without_root(const struct node *n) {
-    return gated_node_supports(GATED_UNPRIVILEGED_BUILDS, n->inventory->rules) &&
-           n->inventory->user_namespaces;
+    return n->inventory->user_namespaces;
 }
 
 void builds_choose_node(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {

@@ -11,12 +11,10 @@
 #include "image_prefetch.h"
 #include "leader.h"
 #include "node_gc.h"
-#include "proto/model/state_version.h"
 #include "scheduler/api/describe.h"
 #include "scheduler/api/why.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/release/release.h"
-#include "scheduler/state/release/replica_rules.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
 #include "state/images.h"
@@ -49,8 +47,7 @@ static bool is_import_node_down(const struct describe *d, const Orlop__Service *
 
 /* Whether a failure pauses or reverts the update. If not, the status must report it, or `up` would wait forever. */
 static bool update_stops_on_failure(const struct service *svc) {
-    return replica_rules_of(svc)->next_phase(
-               svc, &(struct update_count){.failed = rule_active(svc), .left = true}) !=
+    return update_next(svc, &(struct update_count){.failed = rule_active(svc), .left = true}) !=
            svc->update.phase;
 }
 
@@ -88,15 +85,6 @@ static int set_task_image_quota(const struct task *t, struct arena *a, Orlop__Ta
     return 0;
 }
 
-/* An older scheduler would include the unknown field in the service's hash, and so reach another state. */
-static int drop_unsupported_pull_policy(const struct state *s, const Orlop__App *app,
-                                        struct arena *a, struct err *why) {
-    (void) a, (void) why;
-    for (size_t i = 0; s->rules < RULES_NEVER_PULL && i < app->n_services; i++)
-        app->services[i]->never_pull = false;
-    return 0;
-}
-
 static void init_images_feature(struct sched *s) {
     images_leader(s)->copies.sched = s;
     list_init(&images_leader(s)->searches);
@@ -130,7 +118,6 @@ const struct feature images_feature = {
     .has_image_name = deployer_images_has_name,
     .list_base_images = deployer_images_list_bases,
     .admit_images = image_access_check,
-    .prepare_app = drop_unsupported_pull_policy,
     .drain_copies = copy_status_count_drain_copies,
     .list_only_on = copy_status_list_only_on,
     .cluster_problems = copy_status_report_missing,

@@ -15,7 +15,6 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "prune_lists.h"
-#include "removal_check.h"
 #include "scheduler/api/api.h"
 #include "scheduler/fanout/fanout.h"
 #include "scheduler/features/images/state/image_holders.h"
@@ -348,7 +347,7 @@ static void handle_image_remove(struct sched *s, struct bus_stream *stream,
     else if (!q.name_alone && protect_held_images(&a, s, &q) < 0)
         bus_fail(stream, -ENOMEM, "out of memory");
     else
-        image_removal_check(s, stream, &q, send_removal);
+        send_removal(s, stream, &q);
 }
 
 static void handle_image_tag(struct sched *s, struct bus_stream *stream,

@@ -11,7 +11,6 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/bind_image.h"
-#include "proto/model/state_version.h"
 #include "proto/model/tenant_image.h"
 #include "scheduler/features/images/state/image_holders.h"
 #include "scheduler/features/images/state/images.h"
@@ -113,7 +112,7 @@ static void propose_tenant_tag(struct sched *s, const Orlop__Tenant *t, const ch
     m.name = (char *) (uintptr_t) full;
     m.digest = (char *) (uintptr_t) digest;
     m.time_unix_ms = sched_now_ms(s);
-    if (s->state.rules < RULES_TENANT_TAGS || image_digest_parse(digest, hex, NULL) < 0) return;
+    if (image_digest_parse(digest, hex, NULL) < 0) return;
 
     Orlop__TagMove move;
     const bool moved = tag_moves_next(s, (struct tag_key){t->name, full}, digest, app, &move);

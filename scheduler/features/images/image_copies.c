@@ -11,7 +11,6 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "proto/model/state_version.h"
 #include "scheduler/fanout/node_call.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/rows.h"
@@ -326,7 +325,7 @@ void image_copies_record_now(struct image_copies *c) {
     struct sched *s = c->sched;
     c->recorded_ms = clock_mono_ms();
     const bool has_scanned = image_copies_scan(c, 0) == 0 && c->scanned_idx;
-    if (!has_scanned || s->restoring || s->state.rules < RULES_LOCAL_IMAGES) return;
+    if (!has_scanned || s->restoring) return;
 
     struct tracked_image *image;
     for (size_t i = 0; (image = next_image(c, &i));) propose_record_if_changed(s, image);

@@ -6,7 +6,6 @@
 #include "bus.pb-c.h"
 #include "image_names.h"
 #include "proto/base/mem.h"
-#include "proto/model/state_version.h"
 #include "proto/model/tenant_image.h"
 #include "scheduler/state/policy.h"
 #include "state/images.h"
@@ -17,8 +16,6 @@ static int check_import(const struct state *s, const Orlop__ImageImportRequest *
                         const char *stored, struct err *why) {
     const Orlop__ImageName *m;
     size_t own = 0, all = 0;
-    if (s->rules < RULES_TENANT_IMAGES)
-        return err_say(why, -ENOTSUP, "images of tenants need all schedulers to be upgraded");
     if (!*r->name) return err_say(why, -EINVAL, "a tenant's image needs a name");
     if (!stored) return err_say(why, -EINVAL, "'%.100s' is not a valid name for an image", r->name);
     if (images_find(s, stored)) return 0;
@@ -37,7 +34,6 @@ static int check_import(const struct state *s, const Orlop__ImageImportRequest *
 
 void private_images_import(struct sched *s, struct bus_stream *stream,
                            const Orlop__ImageImportRequest *r) {
-    static char invalid[] = "(upgrade this node for images of tenants)";
     auto_free char *stored = tenant_image_stored_name(r->tenant, r->name);
     const Orlop__Tenant *t = state_tenant(&s->state, r->tenant);
     Orlop__ImageImportRequest q = ORLOP__IMAGE_IMPORT_REQUEST__INIT;
@@ -46,7 +42,6 @@ void private_images_import(struct sched *s, struct bus_stream *stream,
         bus_fail(stream, why.code, "%s", why.text);
         return;
     }
-    q.name = invalid; /* an older node would import without a quota, and trust the archive */
     q.tenant = r->tenant;
     q.stored_name = stored;
     q.image_bytes = t->disk_bytes;

@@ -10,7 +10,6 @@
 #include "proto/base/log.h"
 #include "proto/identity/route_cert.h"
 #include "proto/ipc/acme.h"
-#include "proto/model/state_version.h"
 #include "proto/platform/helper.h"
 #include "scheduler/fanout/operation.h"
 #include "scheduler/features/ingress/state/acme_settings.h"
@@ -83,7 +82,7 @@ static int record_order_result(struct certificates *c, Orlop__EntryCertificate *
     e->refusal = got->refusal;
     if (*e->refusal) {
         log_warn("acme.refused", "host=%s next=\"`orlop why` shows the reason\"", e->host);
-        if (s->rules >= RULES_ACME) e->retry_after_s = got->retry_after_s;
+        e->retry_after_s = got->retry_after_s;
         if (c->order->ver != ingress_settings_version(s))
             return OP_DONE; /* the new settings are tried at once */
     } else {
@@ -134,7 +133,7 @@ static bool proxies_ready_for_challenge(const struct sched *s) {
         const struct node *n = state_node(&s->state, r->nodes[i]);
         const struct agents_proxy *p = n && n->up ? agents_proxy_of(s->agents, n->name) : NULL;
         bool knows = p && p->idx >= ingress_view_ver(&s->state);
-        if (p && !knows && !*p->fault && n->inventory->rules >= RULES_ROUTES) return false;
+        if (p && !knows && !*p->fault) return false;
         any |= knows;
     }
     return any;
@@ -144,14 +143,13 @@ static int poll_later(struct operation *op) {
     return op_delay(op, CERTIFICATES_BUSY_MS, poll_order);
 }
 
-/* Before RULES_ACME the proxies respond to every token. */
 static int publish_challenge_token(struct certificates *c) {
     const struct state *s = &c->sched->state;
     struct certificate_order *o = c->order;
     Orlop__EntryCertificate e = ORLOP__ENTRY_CERTIFICATE__INIT;
     e.host = o->asked.host;
     e.challenge_token = o->got.token;
-    if (s->rules >= RULES_ACME && !str_eq(ingress_settings(s)->challenge_token, o->got.token))
+    if (!str_eq(ingress_settings(s)->challenge_token, o->got.token))
         return propose_certificate(c, &e, poll_later);
     if (proxies_ready_for_challenge(c->sched)) {
         *o->got.token = 0;
@@ -242,7 +240,7 @@ static bool self_sign_if_needed(void *ctx, struct service *svc, const Orlop__Rou
 static void start_next_due_order(struct certificates *c) {
     const struct state *s = &c->sched->state;
     const char *check = renewal_info_next_due_host(&c->renewal, s, clock_mono_ms());
-    if (s->rules >= RULES_ACME && routes_each(s, self_sign_if_needed, c)) return;
+    if (routes_each(s, self_sign_if_needed, c)) return;
     const char *host = ingress_next_host_to_order(s, clock_unix_ms(), c->turn);
     if (host || check) begin_order(c, host ? host : check, !host);
 }

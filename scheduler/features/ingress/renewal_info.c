@@ -2,7 +2,6 @@
 #include "renewal_info.h"
 
 #include "proto/base/mem.h"
-#include "proto/model/state_version.h"
 #include "state/ingress_config.h"
 #include "state/own_hosts.h"
 #include "state/routes.h"
@@ -45,7 +44,7 @@ const char *renewal_info_next_due_host(struct renewal_info *r, const struct stat
     for (enum own_route kind = 0; kind < OWN_ROUTES; kind++)
         if (select_if_due(&search, s, own_host(ingress_settings(s)->routing, kind)))
             return search.host;
-    if (s->rules >= RULES_ACME) (void) routes_each(s, find_host_due_for_check, &search);
+    (void) routes_each(s, find_host_due_for_check, &search);
     return search.host;
 }
 

@@ -11,8 +11,6 @@
 #include "proto/codec/list_limit.h"
 #include "proto/identity/cert.h"
 #include "proto/identity/route_cert.h"
-#include "proto/model/setting_versions.h"
-#include "proto/model/state_version.h"
 #include "proto/validate/route_options.h"
 #include "scheduler/api/write.h"
 #include "scheduler/features/ingress/state/ingress_config.h"
@@ -30,14 +28,9 @@ const char *describe_proxy_trouble(struct describe *d, const char *node) {
     const struct agents_proxy *p = d->agents ? agents_proxy_of(d->agents, node) : NULL;
     if (!n) return "the node was removed";
     if (!n->up) return "the node is down";
-    if (!gated_node_supports(GATED_ROUTES, n->inventory->rules))
-        return "its Orlop version is too old for routes";
     if (p && *p->fault) return p->fault;
     if (!p || !p->idx) return "it has not started yet";
     const Orlop__Routing *r = ingress_settings(d->s)->routing;
-    if (!gated_node_supports(GATED_UPSTREAM_PROXIES, n->inventory->rules) &&
-        (r->n_trusted_proxies || r->n_proxy_protocol))
-        return "its Orlop version is too old for trusted proxies and the PROXY protocol";
     const char *closed = describe_closed_port(d, node, r->http_port);
     return closed ? closed : describe_closed_port(d, node, r->https_port);
 }
@@ -120,7 +113,6 @@ static bool has_only_internal_networks(const struct service *svc) {
 }
 
 static char *options_trouble(struct describe *d, const struct service *svc, const Orlop__Route *r) {
-    const Orlop__Routing *settings = ingress_settings(d->s)->routing;
     const Orlop__RouteOptions *o = r->options;
     struct err why;
     const char *closed = route_options_disabled_reason(o);
@@ -132,20 +124,6 @@ static char *options_trouble(struct describe *d, const struct service *svc, cons
                                "closed, requests get 503: forward authentication needs one service "
                                "%s on a shared network, in this app or with a route to port %u",
                                o->forward_auth->service, o->forward_auth->port);
-    for (size_t i = 0; i < settings->n_nodes; i++) {
-        const struct node *n = state_node(d->s, settings->nodes[i]);
-        if (n && n->inventory->rules < RULES_ROUTE_OPTIONS &&
-            routes_host_has_extended_route(svc->app->spec->app, r->host))
-            return describe_printf(d,
-                                   "node %s does not serve it: upgrade Orlop there for route "
-                                   "options and wildcard hosts",
-                                   n->name);
-        if (n && n->inventory->rules < RULES_ROUTE_REGEX && route_options_need_v9(o))
-            return describe_printf(
-                d,
-                "node %s responds with 503: upgrade Orlop there for CORS and regular expressions",
-                n->name);
-    }
     return NULL;
 }
 

@@ -33,7 +33,7 @@ int view_proxy(const struct node *node, struct arena *a, Orlop__Wanted *out) {
     ret->proxy_protocol = m->routing->proxy_protocol;
     ret->n_proxy_protocol = m->routing->n_proxy_protocol;
     /* A thumbprint without a token makes the proxy respond to every challenge. */
-    if (*m->routing->acme_server && (*m->challenge_token || node->state->rules < RULES_ACME)) {
+    if (*m->routing->acme_server && *m->challenge_token) {
         ret->thumbprint = m->thumbprint;
         ret->challenge_token = m->challenge_token;
     }
@@ -93,14 +93,6 @@ static int add_pem(const struct service *svc, struct arena *a, Orlop__ViewRouteN
     return 0;
 }
 
-/* An older proxy ignores Route.http, and would start to redirect a route that it has served over HTTP. */
-static int downgrade_to_plain_http(Orlop__ViewRouteName *m, struct arena *a) {
-    if (m->route->http != ORLOP__ROUTE__HTTP__SERVE || *m->route->key) return 0;
-    if (!(m->route = arena_copy(a, &m->route->base))) return -ENOMEM;
-    m->route->plain = true;
-    return 0;
-}
-
 static int add_route_to_proxy_view(const struct service *svc, const struct spec_service *before,
                                    Orlop__Route *r, struct arena *a, Orlop__ViewService *out) {
     Orlop__ViewRouteName *m = arena_alloc(a, sizeof *m);
@@ -115,10 +107,6 @@ static int add_route_to_proxy_view(const struct service *svc, const struct spec_
     if (!e) e = add_pem(svc, a, m);
     (void) !routes_basic_auth_users(svc->app->spec, r, &m->users,
                                     NULL); /* without users, the route responds with 503 */
-    if (routes_host_has_extended_route(svc->app->spec->app, r->host))
-        m->restricted = steal_ptr(&m->route);
-    else if (!e)
-        e = downgrade_to_plain_http(m, a);
     return e;
 }
 

@@ -3,7 +3,6 @@
 #include "isolation.h"
 #include "proto/base/mem.h"
 #include "proto/base/vec.h"
-#include "proto/model/state_version.h"
 #include "scheduler/features/descriptors.h"
 #include "scheduler/session/path_faults.h"
 #include "scheduler/state/reach.h"
@@ -54,8 +53,7 @@ static void on_recorded(void *sched, int status, uint64_t idx) {
 static void tick_links(struct sched *s, bool may_plan) {
     struct link_watch *w = feature_data(s, &links_feature);
     SCOPED_ARENA(a, ARENA_BYTES);
-    Orlop__BlockedLinks *m =
-        may_plan && s->state.rules >= RULES_BLOCKED_LINKS ? compute_links_if_changed(s, &a) : NULL;
+    Orlop__BlockedLinks *m = may_plan ? compute_links_if_changed(s, &a) : NULL;
     if (m && ++w->differing_ticks < CONFIRM_TICKS) return;
     w->differing_ticks = 0;
     /* After a failure, a later tick finds the same change. */

@@ -104,7 +104,7 @@ static int plan_creation(struct sandbox_request *r, struct sandbox_plan *p, stru
     if (!(m->settings = merge_settings(p->arena, q, t)))
         return err_say(why, -ENOMEM, "out of memory");
     e = read_timeout(q->timeout_ms, SANDBOX_DEFAULT_TIMEOUT_MS, &m->timeout_ms, why);
-    if (p->state->rules >= RULES_SANDBOX_FIRST_TIMEOUT) m->first_timeout_ms = m->timeout_ms;
+    m->first_timeout_ms = m->timeout_ms;
     if (!e && t->settings) e = manifest_check_settings(p->state, q->tenant, m->settings, why);
     if (!e) e = sandbox_quota_check(p->state, q->tenant, why);
     if (!e) e = sandbox_check_template(p->state, t, why);

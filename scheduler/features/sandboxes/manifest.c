@@ -7,7 +7,6 @@
 
 #include "proto/base/mem.h"
 #include "proto/model/microvm.h"
-#include "proto/model/setting_versions.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/state/policy.h"
 
@@ -15,17 +14,6 @@ enum { DEFAULT_CPU_MILLIS = 1000, DEFAULT_MEMORY_MIB = 512 };
 #define INTERNET "public"
 #define ALL_ADDRESSES "0.0.0.0/0"
 #define EVERYTHING ALL_ADDRESSES ",[::/0]"
-
-int manifest_check_upgraded(const struct state *s, struct err *why) {
-    int r = gated_check_schedulers(GATED_SANDBOX_OPTIONS, s->rules, why);
-    void *value;
-    for (size_t i = 0; !r && map_next(&s->nodes, &i, NULL, &value);) {
-        const struct node *n = value;
-        if (*n->inventory->microvms)
-            r = gated_check_node(GATED_SANDBOX_OPTIONS, n->name, n->inventory->rules, why);
-    }
-    return r;
-}
 
 /* --- settings --- */
 
@@ -69,7 +57,7 @@ const char *manifest_egress(const struct state *s, const char *tenant,
     return strlen(buf) < EGRESS_POLICY_MAX ? buf : EGRESS_NONE;
 }
 
-static int check_denied(const struct state *s, const Orlop__SandboxNetwork *n, struct err *why) {
+static int check_denied(const Orlop__SandboxNetwork *n, struct err *why) {
     if (!n || !n->n_deny) return 0;
     if (n->n_allow + n->n_deny > EGRESS_RULES_MAX)
         return err_say(why, -EINVAL, "a sandbox can have at most %d network rules",
@@ -83,7 +71,7 @@ static int check_denied(const struct state *s, const Orlop__SandboxNetwork *n, s
                            "cannot deny '%.80s': only addresses and CIDRs can be denied",
                            n->deny[i]);
     }
-    return manifest_check_upgraded(s, why);
+    return 0;
 }
 
 int manifest_check_network(const struct state *s, const char *tenant,
@@ -98,17 +86,17 @@ int manifest_check_network(const struct state *s, const char *tenant,
     write_policy(s, tenant, network, false, whole);
     int r = egress_check(allowed, why);
     if (!r) r = egress_check(whole, why);
-    if (!r) r = check_denied(s, network, why);
+    if (!r) r = check_denied(network, why);
     if (r < 0 || !*tenant_egress_policy(s, tenant)) return r;
     return egress_check_within_tenant_policy(tenant_egress_policy(s, tenant), allowed, why);
 }
 
-static int check_request_host(const struct state *s, const char *host, struct err *why) {
+static int check_request_host(const char *host, struct err *why) {
     static const char valid[] =
         "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789.-_:[]${}";
     if (strlen(host) > SANDBOX_HOST_MAX || host[strspn(host, valid)])
         return err_say(why, -EINVAL, "'%.64s' is not a valid host for requests", host);
-    return *host ? manifest_check_upgraded(s, why) : 0;
+    return 0;
 }
 
 int manifest_check_settings(const struct state *s, const char *tenant,
@@ -126,7 +114,7 @@ int manifest_check_settings(const struct state *s, const char *tenant,
     for (size_t i = 0; i < settings->n_metadata; i++)
         if (str_starts(settings->metadata[i]->key, "orlop."))
             return err_say(why, -EINVAL, "metadata keys that begin with 'orlop.' are reserved");
-    const int r = check_request_host(s, settings->request_host, why);
+    const int r = check_request_host(settings->request_host, why);
     return r < 0 ? r : manifest_check_network(s, tenant, settings->network, why);
 }
 
@@ -247,7 +235,7 @@ Orlop__App *manifest_for_sandbox_app(struct arena *a, const struct state *s,
     d->sandbox = m->id;
     write_policy(s, m->tenant, m->settings->network, false, egress); /* see SandboxOrders */
     d->egress = arena_strdup(a, egress);
-    microvm_set_page_table_reservations(app, s->rules);
+    microvm_set_page_table_reservations(app);
     return configure_guest_daemon(a, d) && add_network(a, app) && add_guest_settings(a, m, app) &&
                    pin_warmer(a, s, m, d) && !a->exhausted
                ? app

@@ -6,9 +6,6 @@
 #include "proto/model/egress.h"
 #include "state/table.h"
 
-/* -ENOTSUP until all schedulers, and all nodes with micro-VMs, support GATED_SANDBOX_OPTIONS. */
-must_use int manifest_check_upgraded(const struct state *s, struct err *why);
-
 /* The program of a new template, with the default sizes filled in. NULL: out of memory. */
 Orlop__SandboxProgram *manifest_from_template_request(struct arena *a,
                                                       const Orlop__SandboxTemplateRequest *q);

@@ -2,8 +2,6 @@
 #include "request.h"
 
 #include "proto/base/clock.h"
-#include "proto/model/setting_versions.h"
-#include "proto/model/state_version.h"
 
 enum {
     REQUEST_BYTES = 1 << 20,
@@ -33,8 +31,6 @@ static int run_decider_step(struct operation *op) {
     struct sandbox_request *r = container_of(op, struct sandbox_request, op);
     struct sandbox_plan plan;
     SCOPED_ARENA(a, SANDBOX_PLAN_BYTES);
-    if (gated_check_schedulers(GATED_SANDBOXES, op->sched->state.rules, &op->err) < 0)
-        return -ENOTSUP;
     if (op->sched->restoring)
         return err_say(&op->err, -EAGAIN, "a backup is being restored; retry");
     plan_init_sandbox(&plan, &op->sched->state, &a, sched_now_ms(op->sched));

@@ -7,7 +7,6 @@
 
 #include "manifest.h"
 #include "placement.h"
-#include "proto/model/state_version.h"
 #include "scheduler/features/snapshots/api.h"
 #include "scheduler/features/snapshots/state/apply_snap.h"
 #include "scheduler/features/snapshots/state/info.h"
@@ -178,9 +177,7 @@ int run_plan_start(struct sandbox_plan *p, struct run_origin from, struct err *w
 
     if (m->boots && expects_memory)
         m->memory_lost = plan_strdup(p, "its memory was not saved, or is on no node that is up");
-    /* An older scheduler would store the fields without knowing them. */
-    m->boots = m->boots && p->state->rules >= RULES_SANDBOX_RECIPES;
-    if (p->state->rules >= RULES_SANDBOX_RECIPES) m->origin = plan_strdup(p, from.snapshot);
+    m->origin = plan_strdup(p, from.snapshot);
     return r;
 }
 

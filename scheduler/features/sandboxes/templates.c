@@ -45,7 +45,7 @@ static int add_tag(struct sandbox_plan *p, char *tag, struct err *why) {
         return err_say(why, -EINVAL, "a template can have at most %d tags", TAGS_MAX);
     if (!*t->name) return err_say(why, -EINVAL, "only a template with a name can have tags");
     PB_LIST_ADD(p->arena, t, tags, tag);
-    return manifest_check_upgraded(p->state, why);
+    return 0;
 }
 
 static int add_tags(struct sandbox_plan *p, char *const *tags, size_t n, struct err *why) {
@@ -129,8 +129,7 @@ static int decide_template(struct sandbox_request *r, struct sandbox_plan *p, st
         return err_say(why, -EINVAL,
                        "a template needs the digest of its image; see `image-resolve`");
 
-    int e = q->for_build || q->share_memory ? manifest_check_upgraded(p->state, why) : 0;
-    if (!e) e = plan_new_template(r, p, q->tenant, q->name, q->temporary, why);
+    int e = plan_new_template(r, p, q->tenant, q->name, q->temporary, why);
     if (!e) e = add_tags(p, q->tags, q->n_tags, why);
     if (!e && !(p->template.program = manifest_from_template_request(p->arena, q)))
         e = err_say(why, -ENOMEM, "out of memory");
@@ -159,8 +158,7 @@ static int decide_snapshot(struct sandbox_request *r, struct sandbox_plan *p, st
         return err_say(why, -EBUSY, "sandbox %s is paused; resume it first", m->id);
     if (m->phase != SANDBOX_RUNNING) return DECIDED_WAIT;
     if (!lifecycle_running_task(p->state, m, why)) return why->code;
-    int e = q->without_memory ? manifest_check_upgraded(p->state, why) : 0;
-    if (!e) e = plan_new_template(r, p, q->tenant, q->name, q->temporary, why);
+    const int e = plan_new_template(r, p, q->tenant, q->name, q->temporary, why);
     p->template.without_memory = q->without_memory;
     p->template.program = m->program;
     p->template.settings = m->settings;

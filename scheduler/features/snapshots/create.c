@@ -8,7 +8,6 @@
 #include "import.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
-#include "proto/model/state_version.h"
 #include "proto/model/write_outcome.h"
 #include "retention.h"
 #include "scheduler/core/events.h"
@@ -216,11 +215,7 @@ char *create_unique_snapshot_name(struct arena *a, const struct state *s, const 
 static int set_schedule_and_retention(struct creation *c, const struct create_order *o) {
     const struct state *s = &c->x->sched->state;
     c->entry.snap->schedule = o->policy->schedule; /* borrowed from the choice's pinned spec */
-    if (s->rules >= RULES_CLOCK_HEALS)
-        return retention_choose_expired(s, o->policy, o->elapsed_ms, &c->choice.arena, &c->entry);
-    c->entry.keep_ms = o->policy->keep_ms;
-    c->entry.keep_count = o->policy->keep_count;
-    return 0;
+    return retention_choose_expired(s, o->policy, o->elapsed_ms, &c->choice.arena, &c->entry);
 }
 
 static int init_snapshot_entry(struct creation *c, const struct create_order *o, struct err *why) {

@@ -167,9 +167,6 @@ static int adapt_parts(struct arrival_row *w, char **node, struct err *why) {
             p ? adapt_part_to_deployed_app(w, p->place, why) : err_set(why, -ENOMEM, "snapshot");
         if (r < 0) return r;
         if (r == 0) continue;
-        if (snap_is_bind(p->place) &&
-            binds_check_version_support(state_node(w->app->state, *node), why) < 0)
-            return -ENOTSUP;
         pb_forget_unknown(&p->base);
         if (!check_is_name(p->node, CHECK_NAME_MAX)) p->node = *node;
         p->nodes = node;
@@ -188,7 +185,7 @@ static int adapt_services(struct arrival_row *w, struct err *why) {
                            tenant_bare(w->app->name));
         PB_LIST_ADD_WORD(w->arena, w->row, services, def->def->name);
     }
-    w->row->data_only = from->data_only && w->app->state->rules >= RULES_DATA_RECORDS;
+    w->row->data_only = from->data_only;
     for (size_t i = 0; i < from->n_left_out; i++) note_left_out(w, from->left_out[i], "");
     return 0;
 }

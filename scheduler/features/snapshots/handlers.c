@@ -8,7 +8,6 @@
 #include "proto/codec/list_limit.h"
 #include "proto/model/revision.h"
 #include "proto/model/rollback_effects.h"
-#include "proto/model/state_version.h"
 #include "proto/validate/check.h"
 #include "replaced.h"
 #include "scheduler/api/blocker.h"
@@ -104,9 +103,6 @@ static int check_swap_gc_backlog(struct sched *s, const Orlop__Swap *w, struct e
 static int check_pre_restore_snapshot_name(const struct state *s, const char *app, const char *name,
                                            struct err *why) {
     char key[TENANT_FULL_MAX];
-    if (s->rules < RULES_KEEP_REPLACED)
-        return err_say(why, -ENOTSUP,
-                       "keeping the replaced data requires all schedulers to be upgraded");
     if (!check_is_name(name, SNAPS_NAME_MAX))
         return err_say(why, -EINVAL, "invalid snapshot name '%.60s'", name);
     if (snaps_find(s, tenant_beside(app, name, key)))

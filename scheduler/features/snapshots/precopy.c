@@ -5,7 +5,6 @@
 
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
-#include "proto/model/state_version.h"
 #include "scheduler/features/images/image_prefetch.h"
 #include "scheduler/features/snapshots/state/move.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
@@ -137,14 +136,6 @@ static void on_round_captured(void *ctx, const struct err *err) {
     wake_swapper(m);
 }
 
-static bool nodes_can_stream(const struct precopy *m) {
-    const char *name;
-    for (size_t i = 0; map_next(&m->held, &i, &name, NULL);)
-        if (state_node(&m->x->sched->state, name)->inventory->rules < RULES_PARTIAL_RESTORE)
-            return false;
-    return true;
-}
-
 static void begin_round(struct precopy *m) {
     struct err why = {0};
     int r = 0;
@@ -157,7 +148,7 @@ static void begin_round(struct precopy *m) {
     for (size_t i = 0; !r && i < m->swap->n_fills; i += 2)
         r = add_source_to_capture(m, m->swap->fills[i], &why);
     /* A stream would resend the files that the standby has already. */
-    if (!r && !m->swap->failover && nodes_can_stream(m))
+    if (!r && !m->swap->failover)
         r = snap_capture_stream(m->x->sched, &m->choice, m->swap->fills[1]->node, m->swap->id,
                                 on_round_captured, m, &m->taking, &why);
     else if (!r)

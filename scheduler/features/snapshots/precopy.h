@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Iterative pre-copy for a move. In STAGING it captures the running services' files without freezing, for up to
  * PRECOPY_ROUNDS_MAX rounds while they get shorter. In STOPPING it captures once more after they exit. Each difference is
- * streamed to the new node, where the swapper stages it; a node of release 0.3 needs a local copy first.
+ * streamed to the new node, where the swapper stages it.
  * Garbage collection on the nodes is suspended until the next phase logs the
  * final trees. Transient failures get PRECOPY_TRIES attempts. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_PRECOPY_H

@@ -6,7 +6,6 @@
 #include "create.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
-#include "proto/model/state_version.h"
 #include "scheduler/fanout/operation.h"
 #include "scheduler/features/snapshots/state/rollback_keep.h"
 #include "scheduler/features/snapshots/state/snaps_quota.h"
@@ -61,7 +60,7 @@ void replaced_plan_pre_restore_snapshot(struct sched *s, struct arena *a, const 
         bytes += w->fills[i]->bytes;
     }
     ret->replaces_nothing = !map_len(&nodes);
-    if (map_len(&nodes) && s->state.rules >= RULES_KEEP_REPLACED) {
+    if (map_len(&nodes)) {
         int r = check_tenant_snapshot_quota(s, w, bytes, &why);
         for (size_t i = 0; !r && map_next(&nodes, &i, &node, NULL);)
             r = check_disk(s, w, node, &why);

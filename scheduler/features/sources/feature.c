@@ -8,7 +8,6 @@
 #include "proto/base/str.h"
 #include "proto/codec/list_limit.h"
 #include "proto/model/preview.h"
-#include "proto/model/state_version.h"
 #include "proto/platform/host_programs.h"
 #include "proto/platform/os.h"
 #include "proto/validate/source_settings.h"
@@ -24,10 +23,9 @@
 
 /* Repeating `source add` must not change the values of a running app, so only a new source gets the new default. */
 static char *default_sops_values(const struct state *s, const char *app) {
-    static char compose[] = SOURCE_SOPS_COMPOSE, as_in_release_0_5[] = "";
+    static char compose[] = SOURCE_SOPS_COMPOSE;
     const Orlop__StoredSource *old = sources_find(s, app);
-    if (old) return old->settings->sops_values;
-    return s->rules >= RULES_SOPS_SETTINGS ? compose : as_in_release_0_5;
+    return old ? old->settings->sops_values : compose;
 }
 
 static void source_add(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
@@ -188,9 +186,7 @@ static void handle_source_key(struct sched *s, struct bus_stream *stream,
                               const ProtobufCMessage *req) {
     const char *app = ((const Orlop__SourceKeyRequest *) (const void *) req)->app;
     struct err why = {0};
-    if (s->state.rules < RULES_SOURCES)
-        bus_fail(stream, -ENOTSUP, "Git sources need all schedulers to be upgraded");
-    else if (check_key_owner(app, &why) < 0)
+    if (check_key_owner(app, &why) < 0)
         bus_fail(stream, why.code, "%s", why.text);
     else if (sources_have_seed(&s->state))
         send_age_key_and_hook_secret(&s->state, app, stream);

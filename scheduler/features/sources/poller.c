@@ -12,7 +12,6 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "proto/model/state_version.h"
 #include "proto/platform/os.h"
 #include "proto/validate/source_settings.h"
 #include "retry_policy.h"
@@ -473,13 +472,6 @@ static void on_deployed(void *ctx, Orlop__SourceResult *result) {
     if (!*result->run->commit->id) result->run->commit->id = w->head;
     memmove(w->head, result->run->commit->id, strnlen(result->run->commit->id, ID_MAX - 1) + 1);
     w->head[ID_MAX - 1] = *w->error = '\0';
-    /* An older scheduler would store the field without knowing it. */
-    if (w->sched->state.rules < RULES_SOPS_SETTINGS) result->run->sops_values_differ = false;
-    if (w->sched->state.rules < RULES_SOURCE_REPORTS) {
-        result->run->n_errors = result->run->n_missing_variables = result->run->n_builds = 0;
-        result->run->needs_approval = result->run->has_stale_image = false;
-        result->run->has_encrypted_files = false;
-    }
     log_info("source.run", "app=%s commit=%s result=%s", w->app, w->head, result->run->result);
     propose_source_progress(w, result, on_run_logged);
 }

@@ -5,7 +5,6 @@
 
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
-#include "proto/model/state_version.h"
 #include "scheduler/features/snapshots/api.h"
 #include "scheduler/features/snapshots/snap_capture.h"
 #include "scheduler/features/snapshots/snap_gc.h"
@@ -25,7 +24,7 @@ struct copy_op {
     struct snap_capture *capture;
     struct tree_transfer *transfer;
     char layout[LAYOUT_MAX]; /* the current one, which the record gets with the copy */
-    bool holds_gc, unchanged, uses_base, as_patches;
+    bool holds_gc, unchanged, uses_base;
 };
 
 static struct copy_op *copy_of(struct operation *op) {
@@ -72,20 +71,12 @@ static char *base_of_volume(const struct copy_op *c, const char *volume) {
     return old && c->uses_base ? old->tree : NULL;
 }
 
-static bool supports_patches(const struct state *s, const char *node) {
-    const struct node *n = state_node(s, node);
-    return n && n->inventory->rules >= RULES_DIFFERENCES;
-}
-
-static void request_patches_if_supported(struct copy_op *c, const struct standby *b,
-                                         Orlop__CaptureRequest *q) {
-    const struct state *s = &c->op.sched->state;
-    c->as_patches = supports_patches(s, c->row->primary) && supports_patches(s, c->row->node);
+static void request_patches(struct copy_op *c, const struct standby *b, Orlop__CaptureRequest *q) {
     /* A copy without a base sends all data, so only damage justifies that. */
     c->uses_base =
         c->tracker->failure.code != -EBADMSG && !standby_tracker_has_lost_copy(c->tracker, b);
 
-    q->as_patches = c->as_patches;
+    q->as_patches = true;
     for (size_t i = 0; i < q->n_places; i++) {
         char *base = base_of_volume(c, q->places[i]->place->volume);
         if (base) q->places[i]->base_tree = base;
@@ -147,7 +138,7 @@ static int transfer_copy(struct operation *op) {
                                             .n_trees = m->n_parts,
                                             .done = on_capture_or_transfer_done,
                                             .ctx = op,
-                                            .as_patches = c->as_patches};
+                                            .as_patches = true};
     if (m->n_parts != c->choice.n_places)
         return m->n_left_out ? err_say(&op->err, -ENODATA, "cannot copy %s", m->left_out[0])
                              : err_say(&op->err, -EAGAIN, "a volume does not exist on node %s",
@@ -184,7 +175,7 @@ static int capture_volumes(struct copy_op *c, const struct standby *b) {
     if (r < 0) return r;
     Orlop__CaptureRequest *q = map_get(&c->choice.nodes, b->primary->name);
     q->skip_unchanged = true;
-    request_patches_if_supported(c, b, q);
+    request_patches(c, b, q);
     c->choice.flags |= SELECT_MADE;
     snap_gc_hold(x, c->row->primary, c->row->app);
     snap_gc_hold(x, c->row->node, c->row->app);

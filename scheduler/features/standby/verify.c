@@ -4,7 +4,6 @@
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/base/str.h"
-#include "proto/model/state_version.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 
 enum {
@@ -46,8 +45,7 @@ void standby_verify_if_due(struct sched *s, const struct standby *b, struct stan
                                            .due_ms = v->due_ms};
     }
 
-    const bool can_verify = b->node->up && b->node->inventory->rules >= RULES_DIFFERENCES;
-    if (!can_verify || !standby_has_copy(b) || v->call || clock_mono_ms() < v->due_ms) return;
+    if (!b->node->up || !standby_has_copy(b) || v->call || clock_mono_ms() < v->due_ms) return;
 
     SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
     Orlop__NodeSwapRequest q = ORLOP__NODE_SWAP_REQUEST__INIT;

@@ -8,7 +8,6 @@
 #include "proto/base/str.h"
 #include "proto/identity/client_tls.h"
 #include "proto/model/logging.h"
-#include "proto/model/setting_versions.h"
 #include "reports.h"
 #include "scheduler/api/write.h"
 #include "scheduler/features/descriptors.h"
@@ -34,8 +33,7 @@ static void syslog_set(struct sched *s, struct bus_stream *stream, const Protobu
         api__write(s, stream, ORLOP__ENTRY__WHAT_SYSLOG_SET, req, r->request);
 }
 
-static const char *node_state(const struct node *n, const struct agents_syslog *report) {
-    if (!gated_node_supports(GATED_SYSLOG, n->inventory->rules)) return "unsupported";
+static const char *node_state(const struct agents_syslog *report) {
     if (!report) return "unknown";
     return *report->error ? "failing" : "sending";
 }
@@ -47,7 +45,7 @@ static Orlop__SyslogNodeStatus *describe_node(const struct sched *s, const struc
     Orlop__SyslogNodeStatus m = ORLOP__SYSLOG_NODE_STATUS__INIT;
     Orlop__SyslogReport report = ORLOP__SYSLOG_REPORT__INIT;
     m.node = (char *) (uintptr_t) n->name;
-    m.state = (char *) (uintptr_t) node_state(n, from);
+    m.state = (char *) (uintptr_t) node_state(from);
     if (from) {
         report.sent_lines = from->sent_lines;
         report.dropped_lines = from->dropped_lines;
@@ -95,10 +93,6 @@ static void report_failing_nodes(struct sched *s, const struct problem_sink *to)
         if (report && *report->error) {
             problem_report(to, f, "node %s cannot send logs to %s: %s", n->name,
                            s->state.syslog->address, report->error);
-        } else if (n->up && !gated_node_supports(GATED_SYSLOG, n->inventory->rules)) {
-            f.template = "upgrade node NODE";
-            problem_report(to, f, "node %s cannot send logs to %s: its release is too old", n->name,
-                           s->state.syslog->address);
         }
     }
 }

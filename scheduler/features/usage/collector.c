@@ -4,7 +4,6 @@
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "proto/model/series.h"
-#include "proto/model/state_version.h"
 #include "scheduler/fanout/node_call.h"
 #include "scheduler/features/descriptors.h"
 #include "scheduler/features/sandboxes/state/table.h"
@@ -143,8 +142,7 @@ static void poll_due_nodes(struct sched *s, struct usage_collector *c) {
     void *value;
     for (size_t i = 0; started < POLLS_PER_TICK && map_next(&s->state.nodes, &i, NULL, &value);) {
         const struct node *n = value;
-        struct usage_poll *p =
-            n->up && n->inventory->rules >= RULES_USAGE ? get_or_add_poll(c, n->name) : NULL;
+        struct usage_poll *p = n->up ? get_or_add_poll(c, n->name) : NULL;
         if (!p || p->call || clock_mono_ms() < p->next_ms) continue;
         poll_node(s, p, n->name);
         started++;
@@ -154,7 +152,7 @@ static void poll_due_nodes(struct sched *s, struct usage_collector *c) {
 bool usage_node_is_not_reporting(const struct sched *s, const struct node *n) {
     const struct usage_collector *c = feature_data(s, &usage_feature);
     const struct usage_poll *p = map_get(&c->polls, n->name);
-    return !n->up || n->inventory->rules < RULES_USAGE || (p && p->failed);
+    return !n->up || (p && p->failed);
 }
 
 /* --- the loop --- */
@@ -173,7 +171,7 @@ void usage_collector_stop(struct sched *s) {
 void usage_collector_tick(struct sched *s, bool may_plan) {
     struct usage_collector *c = feature_data(s, &usage_feature);
     (void) may_plan;
-    if (!s->ready || s->restoring || s->state.rules < RULES_USAGE ||
+    if (!s->ready || s->restoring ||
         (!map_len(&s->state.tenants) && !map_len(&s->state.usage_accounts))) {
         usage_collector_stop(s);
         return;

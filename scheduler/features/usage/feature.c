@@ -6,7 +6,6 @@
 
 #include "collector.h"
 #include "proto/base/str.h"
-#include "proto/model/state_version.h"
 #include "scheduler/features/descriptors.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/state/policy.h"
@@ -92,8 +91,6 @@ static int list_accounts(const struct state *s, struct usage_query *q, struct er
 
 static int run_query(const struct sched *s, struct usage_query *q, struct err *why) {
     void *value;
-    if (s->state.rules < RULES_USAGE)
-        return err_say(why, -ENOTSUP, "usage totals need all schedulers to be upgraded");
     if (parse_day(q->request->until, q->now_ms / USAGE_DAY_MS, &q->last_day, why) < 0 ||
         parse_day(q->request->since, q->last_day - DEFAULT_DAYS_BEFORE, &q->first_day, why) < 0)
         return -EINVAL;

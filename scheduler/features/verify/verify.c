@@ -9,7 +9,6 @@
 #include "proto/base/log.h"
 #include "proto/model/schedule.h"
 #include "proto/model/snapshot_names.h"
-#include "proto/model/state_version.h"
 #include "scheduler/api/describe.h"
 #include "scheduler/features/backups/fetch.h"
 #include "scheduler/features/backups/state/backups.h"
@@ -106,7 +105,7 @@ static int start_clone(struct operation *op) {
     if (r < 0) return r;
     list_skipped_services(v, snaps_manifest(s, m->manifest), begin.manifest);
     begin.request = &id;
-    begin.swap->verification = s->rules >= RULES_VERIFY_NO_QUOTA;
+    begin.swap->verification = true;
     fill_random(&begin.swap->id, sizeof begin.swap->id);
     begin.swap->id |= 1;
     op->on_error = NULL; /* a Raft log failure is not a verification result */
@@ -244,8 +243,6 @@ int verify_begin(struct verifier *x, const struct verify_order *o, struct err *w
                                         .finish = finish_verification};
     char name[VERIFY_NAME_LEN + 1], full[TENANT_FULL_MAX];
     unsigned long long random;
-    if (x->sched->state.rules < RULES_PARTIAL_RESTORE)
-        return err_say(why, -ENOTSUP, "verification requires all schedulers to be upgraded");
     if (map_get(&x->verifications, o->app))
         return err_say(why, -EBUSY, "app %s is already being verified", tenant_bare(o->app));
     struct verification *v = op_new(x->sched, &kind, o->stream);

@@ -11,7 +11,6 @@
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "proto/model/state_version.h"
 #include "proto/model/tenant.h"
 #include "scheduler/features/silences/state/silences.h"
 #include "scheduler/features/webhooks/state/webhooks.h"
@@ -48,10 +47,8 @@ static const char *record_key(const Orlop__StoredWebhook *to, char buf[static RE
     return buf;
 }
 
-/* An older leader would deliver without updating the records, and its successor would repeat all of that. */
 static void stage_record(struct sched *s, const char *key, const ProtobufCMessage *value) {
-    if (s->state.rules >= RULES_INCIDENTS)
-        check_memory(journal_records_stage(&s->problems->journal.records, key, value) == 0);
+    check_memory(journal_records_stage(&s->problems->journal.records, key, value) == 0);
 }
 
 static bool is_queued(const struct subscription *x, const char *id) {

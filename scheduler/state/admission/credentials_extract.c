@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "credentials_extract.h"
 
-#include "proto/model/state_version.h"
 #include "proto/validate/check.h"
 #include "scheduler/state/policy.h"
 
@@ -14,8 +13,6 @@ int credentials_extract(const struct state *s, Orlop__App *app, Orlop__RegistryL
         pb_forget_unknown(&app->logins[i]->base);
         app->logins[i]->tenant = (char *) (uintptr_t) protobuf_c_empty_string;
     }
-    *ret_n = 0;
-    if (s->rules < RULES_LOGINS_APART) return 0;
     const struct app *a = state_app(s, state_app_key(s, app, key));
     bool kept = a && !a->removing;
     *ret = app->logins;

@@ -76,7 +76,7 @@ static bool has_standby(const struct state *s, const Orlop__DataEntry *e, char *
            STATE_FEATURES_CALL(find_standby, s, e->name, advice);
 }
 
-/* Of an app that was removed before RULES_DATA_RECORDS, only the location of moved bind mounts is known. */
+/* Of an app that was removed before state version 9, only the location of moved bind mounts is known. */
 static int add_unrecorded_binds(const struct node *n, const struct data_list *data,
                                 struct strv *list) {
     char app[TENANT_FULL_MAX];

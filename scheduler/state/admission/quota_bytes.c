@@ -4,7 +4,6 @@
 #include <errno.h>
 
 #include "proto/base/str.h"
-#include "proto/model/state_version.h"
 #include "scheduler/state/release/app_history.h"
 
 /* --- in the snapshot ------------------------------------------------------------------------- */

@@ -12,7 +12,6 @@
 #include "clock_set.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "proto/model/state_version.h"
 #include "scheduler/state/admission/volume_format.h"
 #include "scheduler/state/apps/secret_store.h"
 #include "scheduler/state/identity/members.h"
@@ -148,10 +147,8 @@ static int admit_by_type(const struct state *s, Orlop__Entry__WhatCase what, con
     if (what == ORLOP__ENTRY__WHAT_CONTENT_REMOVE) return secret_store_may_remove(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_NETWORK_CREATE) return net_may_create(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_NETWORK_REMOVE) return net_may_remove(s, r, why);
-    if (what == ORLOP__ENTRY__WHAT_TOKEN_CREATE) return identities_admit_token_create(s, r, why);
-    if (what == ORLOP__ENTRY__WHAT_USER_REVOKE) return users_admit_revoke(s, r, why);
-    if (what == ORLOP__ENTRY__WHAT_NODE_PLACEMENT)
-        return place_policy_check_state_version(s, "`orlop node placement`", why);
+    if (what == ORLOP__ENTRY__WHAT_TOKEN_CREATE) return identities_admit_token_create(r, why);
+    if (what == ORLOP__ENTRY__WHAT_USER_REVOKE) return users_admit_revoke(r, why);
     return STATE_FEATURES_CALL(admit, s, what, r, why);
 }
 
@@ -307,7 +304,8 @@ static int client_write(struct state *s, const Orlop__Entry *e, const Orlop__Req
                        "the cluster state changed after the request was validated; retry");
     struct buf answer;
     buf_init(&answer, ANSWER_MAX);
-    int r = check_tenant(s, e, why);
+    int r = compat_convert_entry(s, e, why);
+    if (!r) r = check_tenant(s, e, why);
     s->admitted = e->admitted_idx != 0;
     s->audit = e->audit;
     if (!r) r = write_of(s, e, &answer, why);
@@ -342,6 +340,9 @@ static int incarnation(struct state *s, const Orlop__EntryIncarnation *e, struct
 
 static int one(struct state *s, const Orlop__Entry *e, struct quota_tally *tally, struct err *why) {
     const Orlop__RequestId *id;
+    if (is_client_write(e, &id)) return client_write(s, e, id, why);
+    if (compat_convert_entry(s, e, why) < 0) return why->code;
+
     switch ((int) e->what_case) {
     case ORLOP__ENTRY__WHAT_LEADER_START:
         return leader_start(s, e->leader_start);
@@ -405,8 +406,7 @@ static int one(struct state *s, const Orlop__Entry *e, struct quota_tally *tally
     case ORLOP__ENTRY__WHAT_CLOCK_SET:
         return apply__clock_set(s, e->clock_set, why);
     default:
-        return is_client_write(e, &id) ? client_write(s, e, id, why)
-                                       : apply_in_feature(s, e, NULL, why);
+        return apply_in_feature(s, e, NULL, why);
     }
 }
 

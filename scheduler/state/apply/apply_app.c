@@ -10,7 +10,6 @@
 #include "apply_release.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "proto/model/state_version.h"
 #include "proto/validate/check.h"
 #include "scheduler/state/admission/quota_bytes.h"
 #include "scheduler/state/apps/checkout.h"
@@ -174,7 +173,7 @@ static int answer_apply(struct state *s, struct app *a, const Orlop__AppApplyReq
     if (r->create && apply__create_without_start(s, a, r) < 0) return -ENOMEM;
     if (r->has_timeout && apply__stop_timeout(s, a, r) < 0) return -ENOMEM;
     if (r->renew_volumes && apply__renew_anonymous_volumes(s, a) < 0) return -ENOMEM;
-    if (s->rules >= RULES_CHECKOUTS) checkout_record(a, r->checkout, m.revision);
+    checkout_record(a, r->checkout, m.revision);
     if (changed && r->commit && apply__repeat_migrations_for_commit(s, a) < 0) return -ENOMEM;
     m.started = r->start ? apply__start_stopped_containers(s, a, r) : 0;
     return apply__respond(s, &m.base, &m.version, answer);
@@ -221,7 +220,7 @@ int apply__make_revision(const struct state *s, const struct app *a,
     if (!e) e = apply__choose_ports(s, p, a, why);
     if (!e) e = STATE_FEATURES_CALL(prepare_revision, s, a, p, asked, why);
     if (!e) e = spec_seal(p);
-    if (!e) e = apply__check_in_place(s, a, p, r, asked, why);
+    if (!e) e = apply__check_in_place(s, a, p, r, why);
     if (!e) e = apply__check_spec(s, a, p, r->create && (!a || a->removing), why);
     if (e < 0) {
         spec_unref(p);
@@ -267,7 +266,6 @@ static int admit_revision(const struct state *s, const Orlop__AppApplyRequest *r
                           struct err *why) {
     int e = check_whose(s, r, why);
     if (!e) e = check_app(r->app, why);
-    if (!e) e = STATE_FEATURES_CALL(admit_app, s, r->app, why);
     for (size_t i = 0; !e && i < r->app->n_services; i++)
         if (r->app->services[i]->oneoff)
             e = err_say(why, -EINVAL, "service %s is a one-off", r->app->services[i]->name);

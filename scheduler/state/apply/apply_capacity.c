@@ -2,7 +2,6 @@
 /* Checks cluster-wide capacity for every new revision or one-off. All requests are checked at admission. Those of
  * tenants are checked again at apply, unless the leader has admitted them for that log index. */
 #include "apply_internal.h"
-#include "proto/model/state_version.h"
 #include "proto/validate/check.h"
 #include "scheduler/state/admission/quota_bytes.h"
 #include "scheduler/state/compat.h"
@@ -16,8 +15,7 @@ static int check_shares_and_quota(const struct state *s, const struct quota_node
 
 int apply__admit_capacity(const struct state *s, const struct quota_nodes *q, bool same,
                           struct err *why) {
-    int e = compat_admit_app(s, q->spec->app, why);
-    if (!e && !same) e = quota_bytes_check(s, q->app, q->spec, q->oneoff != NULL, why);
+    int e = same ? 0 : quota_bytes_check(s, q->app, q->spec, q->oneoff != NULL, why);
     if (!e && !same) e = quota_bytes_check_memory(s, q, why);
     return e ? e : check_shares_and_quota(s, q, why);
 }

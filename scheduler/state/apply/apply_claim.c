@@ -73,15 +73,13 @@ static int preempt_task(struct state *s, struct task *victim, const struct task 
 int apply__task_claim(struct state *s, const Orlop__EntryTaskClaim *e, struct err *why) {
     struct task *t = state_task(s, e->task);
     struct node *n = state_node(s, e->node);
-    int r = place_policy_check_state_version(s, "priorities", why);
-    if (r < 0) return r;
     if (!t || t->node || !rule_lives(t))
         return err_say(why, -ECANCELED, "task %s is not pending", e->task);
     if (!*e->node) {
         preemption__drop_claim(t);
         return 0;
     }
-    r = may_claim(t, n, e, why);
+    int r = may_claim(t, n, e, why);
     for (size_t i = 0; i < e->n_victims && !r; i++)
         r = preempt_task(s, state_task(s, e->victims[i]), t);
     return r < 0 ? r : preemption__claim(t, n);

@@ -3,7 +3,6 @@
 #include <stdio.h>
 
 #include "clock_set.h"
-#include "proto/model/state_version.h"
 #include "scheduler/state/state_feature.h"
 #include "scheduler/state/tables.h"
 
@@ -42,8 +41,6 @@ static int clamp_state(struct state *s) {
 
 int apply__clock_set(struct state *s, const Orlop__EntryClockSet *e, struct err *why) {
     char text[64];
-    if (s->rules < RULES_CLOCK_HEALS)
-        return err_say(why, -ENOTSUP, "setting the time back needs all schedulers at this release");
     /* A timestamp of 0 means "never". */
     if (e->time_unix_ms <= 0) return err_say(why, -EINVAL, "the time must be after 1970");
     if (e->time_unix_ms >= s->now_ms) return 0;

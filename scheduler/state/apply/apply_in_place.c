@@ -8,7 +8,6 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/microvm.h"
-#include "proto/model/state_version.h"
 #include "scheduler/state/network/blocks.h"
 #include "scheduler/state/network/net.h"
 #include "scheduler/state/network/net_ipv6.h"
@@ -218,18 +217,14 @@ static int check_service(const struct state *s, const struct service *svc, const
 }
 
 int apply__check_in_place(const struct state *s, const struct app *a, const struct spec *p,
-                          const Orlop__AppApplyRequest *r, bool asked, struct err *why) {
+                          const Orlop__AppApplyRequest *r, struct err *why) {
     uint64_t now = a && !a->removing ? state_revision(a) : 0;
     void *svc;
     int e = 0;
-    if (!asked && s->rules < RULES_IN_PLACE) return 0; /* must match older schedulers */
     if (r->has_revision && r->revision != now)
         return err_say(why, -EBUSY, "app %s was changed by another request; retry", p->app->name);
     if (r->in_place || r->create) e = release_check_no_candidate(a, why);
     if (e < 0 || !r->in_place) return e;
-    if (s->rules < RULES_IN_PLACE)
-        return err_say(why, -ENOTSUP,
-                       "cannot change a container in place until all nodes are upgraded");
     if (!now) return err_say(why, -ENOENT, "there is no app %s", p->app->name);
     for (size_t i = 0; !e && map_next(&a->services, &i, NULL, &svc);)
         e = check_service(s, svc, p, why);
@@ -249,7 +244,6 @@ static int update_task(struct state *s, struct task *t, struct spec *p) {
 int apply__update_tasks_in_place(struct state *s, struct app *a) {
     void *value;
     int r = 0;
-    if (s->rules < RULES_IN_PLACE) return 0;
     for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &value);) {
         struct service *svc = value;
         net_unreserve(s, svc); /* a failed update reserved the old revision's addresses */

@@ -30,9 +30,9 @@ int apply__may_remove(const struct state *s, const Orlop__AppRemoveRequest *r, s
 int apply__may_restart(const struct state *s, const Orlop__AppRestartRequest *r, struct err *why);
 int apply__check_lifecycle_request(const struct state *s, const Orlop__AppLifeRequest *r,
                                    struct err *why);
-/* Checks AppApplyRequest.revision and in_place for P, the next spec of A (may be NULL). ASKED: at admission. */
+/* Checks AppApplyRequest.revision and in_place for P, the next spec of A (may be NULL). */
 int apply__check_in_place(const struct state *s, const struct app *a, const struct spec *p,
-                          const Orlop__AppApplyRequest *r, bool asked, struct err *why);
+                          const Orlop__AppApplyRequest *r, struct err *why);
 must_use int apply__update_tasks_in_place(struct state *s,
                                           struct app *a); /* A already has its new spec */
 /* LIFE_RENAME, of A. */

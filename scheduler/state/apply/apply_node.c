@@ -9,7 +9,6 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/identity/role.h"
-#include "proto/model/state_version.h"
 #include "scheduler/state/data/data_inventory.h"
 #include "scheduler/state/data/data_records.h"
 #include "scheduler/state/data/locality.h"
@@ -120,7 +119,7 @@ static void apply_volume_report(struct state *s, const Orlop__EntryVolume *e) {
 
 /* A node has the volume; or, without one, nobody waits for it any more. */
 int apply__volume(struct state *s, const Orlop__EntryVolume *e) {
-    if (e->report && s->rules >= RULES_VOLUME_IDS) {
+    if (e->report) {
         apply_volume_report(s, e);
         return 0;
     }

@@ -5,7 +5,6 @@
 #include "apply_internal.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "proto/model/state_version.h"
 #include "proto/validate/check.h"
 #include "scheduler/state/admission/only_copy.h"
 #include "scheduler/state/data/data_inventory.h"

@@ -9,7 +9,6 @@
 #include "proto/base/str.h"
 #include "proto/codec/arena.h"
 #include "proto/model/defaults.h"
-#include "proto/model/state_version.h"
 #include "scheduler/state/index.h"
 #include "scheduler/state/placement/rules_place.h"
 #include "scheduler/state/release/release.h"

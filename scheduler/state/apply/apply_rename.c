@@ -7,7 +7,6 @@
 #include "apply_release.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "proto/model/state_version.h"
 #include "proto/model/tenant.h"
 #include "proto/model/value.h"
 #include "proto/validate/check.h"
@@ -26,8 +25,6 @@ static struct task *find_app_container(const struct state *s, const struct app *
 int apply__may_rename(const struct state *s, const struct app *a, const Orlop__AppLifeRequest *r,
                       struct err *why) {
     char full[TENANT_FULL_MAX];
-    if (s->rules < RULES_RENAME)
-        return err_say(why, -ENOTSUP, "cannot rename a container until all nodes are upgraded");
     const struct task *t = r->n_names == 1 ? find_app_container(s, a, r->names[0]) : NULL;
     if (!t)
         return err_say(why, -ENOENT, "app %s has no container %s", tenant_bare(a->name),

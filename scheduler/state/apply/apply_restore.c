@@ -9,7 +9,6 @@
 #include "apply_internal.h"
 #include "apply_release.h"
 #include "proto/base/mem.h"
-#include "proto/model/state_version.h"
 #include "scheduler/state/identities.h"
 #include "scheduler/state/identity/members.h"
 #include "scheduler/state/persist/restore_running.h"

@@ -6,7 +6,6 @@
 #include "apply_internal.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "proto/model/state_version.h"
 #include "scheduler/state/network/net.h"
 #include "scheduler/state/network/net_ipv6.h"
 #include "scheduler/state/network/net_ipv6_check.h"

@@ -6,7 +6,6 @@
 #include "proto/base/str.h"
 #include "proto/base/subpath.h"
 #include "proto/model/revision.h"
-#include "proto/model/state_version.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/release/app_history.h"
 #include "scheduler/state/release/release.h"
@@ -88,11 +87,11 @@ void checkout_admit(const struct state *s, Orlop__AppApplyRequest *r) {
     char key[TENANT_FULL_MAX];
     const struct app *a = r->app ? state_app(s, state_app_key(s, r->app, key)) : NULL;
 
-    /* A source deletes its checkout. The HTTP API and older clients name only their files. */
+    /* A source deletes its checkout. The HTTP API names only its files. */
     const bool has_id = !r->commit && strlen(r->checkout) == sizeof a->checkout.id - 1;
     if (!has_id) r->checkout = r->commit || *r->files ? unidentified : unchanged;
 
-    if (s->rules < RULES_CHECKOUTS || (has_id && !defines_whole_app(a, r))) r->checkout = unchanged;
+    if (has_id && !defines_whole_app(a, r)) r->checkout = unchanged;
 }
 
 void checkout_record(struct app *a, const char *id, uint64_t revision) {
@@ -103,7 +102,7 @@ void checkout_record(struct app *a, const char *id, uint64_t revision) {
 
 /* --- queries ---------------------------------------------------------------------------------- */
 
-/* An app that was deployed before RULES_CHECKOUTS has only the paths of its files, and perhaps their node. */
+/* An app that was deployed before release 0.6 has only the paths of its files, and perhaps their node. */
 static bool matches_stored_files(const struct app *a, const char *directory, const char *node) {
     const bool has_source = map_get(&a->state->sources, a->name) || app_history_at(a, 0)->commit;
     const bool is_same_computer = a->origin ? node && str_eq(a->origin, node) : !node;
@@ -123,9 +122,9 @@ checkout_relation(const struct state *s, const Orlop__AppCheckoutRequest *q, con
     const struct app *a = state_app(s, q->app);
     if (!a || a->removing) return ORLOP__APP_CHECKOUT__RELATION__CURRENT;
 
-    /* An app that `run` has created has no files. Before RULES_CHECKOUTS it has no checkout either. */
+    /* An app that `run` has created has no files. */
     const bool may_be_from_run = !a->files && !app_history_at(a, 0)->commit;
-    if (may_be_from_run && (s->rules < RULES_CHECKOUTS || runs_nothing(a->spec->app)))
+    if (may_be_from_run && runs_nothing(a->spec->app))
         return ORLOP__APP_CHECKOUT__RELATION__CURRENT;
 
     const bool has_deployed = *a->checkout.id ? str_eq(a->checkout.id, q->checkout)

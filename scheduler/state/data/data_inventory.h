@@ -53,7 +53,7 @@ void data__on_task_status(struct task *t, const Orlop__TaskStatus *st);
 void data__on_task_orphaned(struct task *t);
 must_use int data__on_swap_applied(struct state *s, const Orlop__Swap *w);
 void data__disk_lost(struct node *n);
-/* Migrates the tasks to RULES_TASK_DATA. */
+/* Migrates the tasks to state version 9. */
 void data__init_on_version_upgrade(struct state *s, const Orlop__EntryRules *e);
 
 #endif

@@ -238,7 +238,7 @@ static void collect_located_volumes(struct collector *c) {
     }
 }
 
-/* Before RULES_DATA_RECORDS, these had no record. */
+/* Before state version 9, these had no record. */
 static void collect_global_volumes(struct collector *c, const struct task *t, Orlop__DataEntry e) {
     e.kind = DATA_KIND(VOLUME);
     for (struct data_mount d = data_mounts(t->service, t->spec, t->def, t->slot);

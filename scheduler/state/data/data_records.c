@@ -5,7 +5,6 @@
 
 #include "data_apps.h"
 #include "proto/base/subpath.h"
-#include "proto/model/state_version.h"
 #include "removed_clones.h"
 #include "scheduler/state/rows.h"
 #include "volname.h"

@@ -66,7 +66,7 @@ unsigned unsaved_data_kinds_of_task(const struct task *t, bool removed) {
     return parts && can_be_saved(t) ? parts : 0;
 }
 
-/* A task that has passed its anonymous volumes on is marked as such only from RULES_TASK_DATA on. */
+/* A task that has passed its anonymous volumes on is marked as such only from state version 9 on. */
 bool unsaved_would_be_lost(const struct task *t) {
     return data_kinds_to_keep(t, true) && !can_be_saved(t) && (!t->newer || !t->newer->node);
 }

@@ -7,7 +7,6 @@
 #include "data_records.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "proto/model/state_version.h"
 #include "proto/model/tenant.h"
 #include "scheduler/state/changes.h"
 #include "scheduler/state/nodes/devices.h"
@@ -259,7 +258,7 @@ int locality_insert_volume_record(struct state *s, const char *volume, const cha
     return -ENOMEM;
 }
 
-/* Sizes are not recorded before RULES_SHARES. */
+/* Sizes are not recorded before state version 3. */
 static uint64_t size_of(const struct state *s, const struct spec *spec, const char *key) {
     const Orlop__Volume *v = s->rules >= RULES_SHARES ? spec_volume(spec, key) : NULL;
     return v && !v->external ? v->size_bytes : 0;
@@ -374,12 +373,10 @@ int locality_check_volume_not_lost(const struct state *s, const char *volume, st
     const char *node = locality_node(s, volume);
     if (locality_is_missing(s, volume)) return fail_missing(s, volume, node, why);
     return err_say(why, -ENODATA,
-                   "volume %s was on the former disk of node %s: restore it with `orlop %s`, "
+                   "volume %s was on the former disk of node %s: restore it with `orlop restore "
+                   "--from SOURCE`, "
                    "or start empty after `orlop volume rm --node %s %s`",
-                   tenant_bare(volume), node,
-                   s->rules >= RULES_KEEP_REPLACED ? "restore --from SOURCE"
-                                                   : "app rollback --snapshot NAME",
-                   node, tenant_bare(volume));
+                   tenant_bare(volume), node, node, tenant_bare(volume));
 }
 
 /* --- volumes that block placement ------------------------------------------------------------- */

@@ -8,7 +8,6 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "proto/model/state_version.h"
 #include "proto/model/tenant.h"
 #include "scheduler/state/release_claims.h"
 

@@ -5,7 +5,6 @@
 
 #include "data_records.h"
 #include "locality.h"
-#include "proto/model/state_version.h"
 #include "proto/model/tenant.h"
 #include "volname.h"
 

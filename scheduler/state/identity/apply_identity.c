@@ -6,8 +6,6 @@
 #include "proto/base/str.h"
 #include "proto/identity/role.h"
 #include "proto/identity/token.h"
-#include "proto/model/setting_versions.h"
-#include "proto/model/state_version.h"
 #include "proto/validate/build_permission.h"
 #include "scheduler/state/identities.h"
 #include "scheduler/state/policy.h"
@@ -250,30 +248,16 @@ static int make_room_for_token(struct state *s, const Orlop__StoredToken *next, 
                    tenants_full ? " for all tenants together" : "");
 }
 
-int identities_admit_token_create(const struct state *s, const Orlop__TokenCreateRequest *r,
-                                  struct err *why) {
+int identities_admit_token_create(const Orlop__TokenCreateRequest *r, struct err *why) {
     const bool deploys = role_of_name(r->role) == ROLE_DEPLOYER;
-    if ((*r->user || *r->deploy_app || deploys) && s->rules < RULES_USERS)
-        return err_say(why, -ENOTSUP,
-                       "owners of tokens and deploy tokens need all schedulers to be upgraded");
     if (*r->user && !str_eq(r->user, r->creator) && users_check_name(r->user, why) < 0)
         return -EINVAL;
-    if (r->build && gated_check_schedulers(GATED_UNPRIVILEGED_BUILDS, s->rules, why) < 0)
-        return -ENOTSUP;
     const bool develops = role_of_name(r->role) == ROLE_DEVELOPER;
-    if (develops && gated_check_schedulers(GATED_DEVELOPERS, s->rules, why) < 0) return -ENOTSUP;
     if (users_check_apps(role_of_name(r->role), r->apps, r->n_apps, why) < 0) return -EINVAL;
     if (r->build && !develops && (!deploys || r->kind))
         return err_say(why, -EINVAL,
                        "only a deploy token for a context can get the permission to build");
-    if (build_permission_check(r->build, why) < 0) return -EINVAL;
-    if (!r->kind || s->rules >= RULES_BEARERS) return 0;
-    return err_say(why, -ENOTSUP,
-                   "API tokens require all nodes to run this release: upgrade them first");
-}
-
-static Orlop__TokenKind kind_of_token(const struct state *s, const Orlop__TokenCreateRequest *r) {
-    return s->rules >= RULES_BEARERS ? r->kind : ORLOP__TOKEN_KIND__TOKEN_JOIN;
+    return build_permission_check(r->build, why) < 0 ? -EINVAL : 0;
 }
 
 /* The creator may have been revoked while the request was on its way into the log. */
@@ -290,8 +274,7 @@ static int check_owner(const struct state *s, const Orlop__TokenCreateRequest *r
     const struct app *a = state_app(s, r->deploy_app);
     if (*r->user && (role == ROLE_NODE || role == ROLE_SCHEDULER))
         return err_say(why, -EINVAL, "a node belongs to no user");
-    if (s->rules >= RULES_DEVELOPERS && r->sign_in_until_unix_ms &&
-        (role == ROLE_NODE || role == ROLE_SCHEDULER))
+    if (r->sign_in_until_unix_ms && (role == ROLE_NODE || role == ROLE_SCHEDULER))
         return err_say(
             why, -EPERM,
             "a node's certificate would outlast your sign-in; create this token on a node");
@@ -305,7 +288,7 @@ static int check_owner(const struct state *s, const Orlop__TokenCreateRequest *r
 }
 
 static int check_token(const struct state *s, const Orlop__TokenCreateRequest *r, struct err *why) {
-    Orlop__TokenKind kind = kind_of_token(s, r);
+    const Orlop__TokenKind kind = r->kind;
     if (!kind && !identities_ca(s))
         return err_say(why, -EINVAL, "this node does not accept joins yet: run 'orlop init'");
     if (r->hash.len != TOKEN_HASH_LEN)
@@ -313,16 +296,11 @@ static int check_token(const struct state *s, const Orlop__TokenCreateRequest *r
     if (*r->tenant && !state_tenant(s, r->tenant))
         return err_say(why, -ENOENT, "there is no tenant %.64s", r->tenant);
     enum role role = role_of_name(r->role);
-    if (role == ROLE_NONE || role == ROLE_TENANT || role == ROLE_TENANT_VIEWER ||
-        (role == ROLE_DEPLOYER && s->rules < RULES_USERS) ||
-        (role == ROLE_DEVELOPER && s->rules < RULES_DEVELOPERS))
+    if (role == ROLE_NONE || role == ROLE_TENANT || role == ROLE_TENANT_VIEWER)
         return err_say(why, -EINVAL, "unknown role '%.40s': use node, scheduler, admin or viewer",
                        r->role);
-    if (role == ROLE_SANDBOXES &&
-        (kind != ORLOP__TOKEN_KIND__TOKEN_API || s->rules < RULES_SANDBOX_RECIPES))
-        return err_say(
-            why, -EINVAL,
-            "the role sandboxes is only for API tokens, once all schedulers are upgraded");
+    if (role == ROLE_SANDBOXES && kind != ORLOP__TOKEN_KIND__TOKEN_API)
+        return err_say(why, -EINVAL, "the role sandboxes is only for API tokens");
     if (*r->tenant && role != ROLE_ADMIN && role != ROLE_VIEWER && role != ROLE_SANDBOXES)
         return err_say(why, -EINVAL, "a tenant's token must have the role admin or viewer");
     if (kind && role != ROLE_ADMIN && role != ROLE_VIEWER && role != ROLE_DEPLOYER &&
@@ -332,7 +310,7 @@ static int check_token(const struct state *s, const Orlop__TokenCreateRequest *r
         return err_say(why, -EINVAL, "there is no such kind of token");
     if (r->ttl_ms <= 0 || r->ttl_ms > IDENTITIES_TTL_DAYS_MAX * day_ms)
         return err_say(why, -EINVAL, "a token is valid for up to %d days", IDENTITIES_TTL_DAYS_MAX);
-    return s->rules >= RULES_USERS ? check_owner(s, r, why) : 0;
+    return check_owner(s, r, why);
 }
 
 static void end_token_with_its_sign_in(Orlop__StoredToken *t) {
@@ -374,22 +352,18 @@ int apply__token_create(struct state *s, const Orlop__TokenCreateRequest *r, str
     t.role = r->role;
     t.tenant = r->tenant;
     if (*r->tenant) t.role = (char *) (uintptr_t) role_name(role_in_tenant(role_of_name(r->role)));
-    if (s->rules >= RULES_USERS) {
-        t.user = r->user;
-        t.creator = r->creator;
-        t.deploy_app = r->deploy_app;
-    }
-    if (s->rules >= RULES_UNPRIVILEGED_BUILDS) t.build = r->build;
-    t.kind = kind_of_token(s, r);
+    t.user = r->user;
+    t.creator = r->creator;
+    t.deploy_app = r->deploy_app;
+    t.build = r->build;
+    t.kind = r->kind;
     t.uses = t.kind ? 0 : r->uses;
     t.created_unix_ms = s->now_ms;
     t.until_unix_ms = s->now_ms + r->ttl_ms;
-    if (s->rules >= RULES_DEVELOPERS) {
-        t.apps = r->apps;
-        t.n_apps = r->n_apps;
-        t.sign_in_until_unix_ms = r->sign_in_until_unix_ms;
-        end_token_with_its_sign_in(&t);
-    }
+    t.apps = r->apps;
+    t.n_apps = r->n_apps;
+    t.sign_in_until_unix_ms = r->sign_in_until_unix_ms;
+    end_token_with_its_sign_in(&t);
 
     const bool is_new_sign_in = t.sign_in_until_unix_ms && !*r->credential;
     if (t.kind == ORLOP__TOKEN_KIND__TOKEN_SESSION && !is_new_sign_in)
@@ -502,8 +476,7 @@ static int update_principal(struct state *s, const Orlop__StoredPrincipal *p, st
     if (*p->ca) m.ca = p->ca;
     m.keys = keys;
     m.n_keys = 0;
-    if (s->rules >= RULES_ONE_KEY && p->only_key.len && !identities_has_pinned_key(old))
-        m.only_key = p->only_key;
+    if (p->only_key.len && !identities_has_pinned_key(old)) m.only_key = p->only_key;
     if (!m.only_key.len) {
         add_keys(&m, p);
         add_keys(&m, old);
@@ -517,7 +490,6 @@ static int add_principal(struct state *s, const Orlop__StoredPrincipal *p, const
     m.role = (char *) (uintptr_t) role;
     m.tenant = tenant;
     m.joined_unix_ms = s->now_ms;
-    if (s->rules < RULES_ONE_KEY) m.only_key.len = 0;
     int r = set_row(&s->identities.principals, p->name, &m.base);
     if (r == 0) state__emit(s, CHANGE_PRINCIPAL_JOINED, NULL, NULL, NULL, p->name);
     return r;

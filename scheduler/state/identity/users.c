@@ -8,7 +8,6 @@
 #include "proto/base/str.h"
 #include "proto/identity/role.h"
 #include "proto/identity/token.h"
-#include "proto/model/state_version.h"
 #include "proto/validate/check.h"
 
 enum { LISTED_MAX = 100, RESPONSE_BUDGET_BYTES = 1 << 20 };
@@ -92,11 +91,7 @@ int users_check_name(const char *name, struct err *why) {
                    CERT_NAME_MAX);
 }
 
-int users_admit_revoke(const struct state *s, const Orlop__UserRevokeRequest *r, struct err *why) {
-    if (s->rules < RULES_USERS)
-        return err_say(why, -ENOTSUP,
-                       "`orlop user revoke` needs all schedulers to be upgraded; until then, use "
-                       "`orlop ca revoke` and `orlop token rm`");
+int users_admit_revoke(const Orlop__UserRevokeRequest *r, struct err *why) {
     return *r->name ? 0 : err_say(why, -EINVAL, "the request names no user");
 }
 
@@ -130,7 +125,7 @@ static int revoke_listed(struct state *s, struct revocation *v, struct buf *resp
 int apply__user_revoke(struct state *s, const Orlop__UserRevokeRequest *r, struct buf *response,
                        struct err *why) {
     struct revocation v = {.user = r->name, .m = ORLOP__USER_REVOCATION__INIT};
-    int e = users_admit_revoke(s, r, why);
+    int e = users_admit_revoke(r, why);
     if (e < 0) return e;
     v.m.revoked = v.revoked;
     v.m.given = v.given;

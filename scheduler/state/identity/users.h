@@ -35,8 +35,7 @@ struct user_grant users_grant_of(const struct state *s, const char *credential);
 must_use int users_check_apps(enum role role, char *const *apps, size_t n, struct err *why);
 /* -EINVAL unless NAME can be the name of a user. */
 must_use int users_check_name(const char *name, struct err *why);
-must_use int users_admit_revoke(const struct state *s, const Orlop__UserRevokeRequest *r,
-                                struct err *why);
+must_use int users_admit_revoke(const Orlop__UserRevokeRequest *r, struct err *why);
 must_use int apply__user_revoke(struct state *s, const Orlop__UserRevokeRequest *r,
                                 struct buf *response, struct err *why);
 

@@ -10,7 +10,6 @@
 #include "proto/base/str.h"
 #include "proto/model/check_bounds.h"
 #include "proto/model/macvlan.h"
-#include "proto/model/state_version.h"
 #include "proto/model/tenant.h"
 #include "scheduler/state/changes.h"
 
@@ -318,9 +317,9 @@ int net_widen(struct state *s, struct network *n, uint32_t prefix_len) {
 
 static int say_used_up(const struct state *s, struct err *why) {
     char pool[POOLS_CIDR_MAX];
-    return err_say(why, -ENOSPC, "no subnet is free in the pool %s%s",
-                   pools_format_cidr(s->pools.networks, s->pools.networks_len, pool),
-                   s->rules < RULES_LARGER_LIMITS ? "" : "; `orlop network pool` enlarges it");
+    return err_say(why, -ENOSPC,
+                   "no subnet is free in the pool %s; `orlop network pool` enlarges it",
+                   pools_format_cidr(s->pools.networks, s->pools.networks_len, pool));
 }
 
 static bool is_named_by(const Orlop__App *app, uint32_t subnet) {

@@ -6,19 +6,12 @@
 #include "net.h"
 #include "net_ipv6.h"
 #include "proto/base/str.h"
-#include "proto/model/setting_versions.h"
-#include "proto/model/state_version.h"
 
-/* An older node does not report its IPv6 addresses, so other nodes could not keep tenants from its host services. */
 static int check_tenant(const struct state *s, const char *tenant, const Orlop__Network *def,
                         struct err *why) {
     if (*def->ipv6->subnet)
         return err_say(why, -EPERM, "tenant %s must not choose a subnet: leave it out", tenant);
-    list_each (it, &s->nodes_changed)
-        if (!gated_node_supports(GATED_IPV6,
-                                 list_entry(it, struct node, changed)->inventory->rules))
-            return err_say(why, -ENOTSUP, "tenants can use IPv6 only when all nodes are upgraded");
-    return 0;
+    return compat_check_tenant_ipv6(s, why);
 }
 
 int net_ipv6_check_new(const struct state *s, const char *tenant, const Orlop__Network *def,
@@ -26,8 +19,7 @@ int net_ipv6_check_new(const struct state *s, const char *tenant, const Orlop__N
     struct ipv6_network wanted;
     if (!def->ipv6) return 0;
     if (s->rules < RULES_IPV6)
-        return err_say(why, -ENOTSUP,
-                       "not every scheduler supports IPv6 yet: upgrade them all first");
+        return err_say(why, -ENOTSUP, "the cluster's state version did not support IPv6");
     if (*tenant) return check_tenant(s, tenant, def, why);
     if (!ipv6_network_parse(def->ipv6, &wanted)) return 0;
     list_each (it, &s->networks_changed) {

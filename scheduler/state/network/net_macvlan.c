@@ -7,27 +7,15 @@
 #include "proto/base/str.h"
 #include "proto/model/check_bounds.h"
 #include "proto/model/macvlan.h"
-#include "proto/model/setting_versions.h"
-#include "proto/model/state_version.h"
 
 int macvlan_admit_network(const struct state *s, const char *tenant, const Orlop__Network *n,
                           struct err *why) {
-    void *value;
     if (!n || !n->macvlan) return 0;
     if (*tenant)
         return err_say(
             why, -EINVAL,
             "tenant %s must not have a macvlan network: it gives access to the node's LAN", tenant);
-    if (s->rules < RULES_MACVLAN)
-        return err_say(why, -ENOTSUP,
-                       "not every scheduler supports macvlan yet: upgrade them all first");
-    for (size_t i = 0; map_next(&s->nodes, &i, NULL, &value);) {
-        const struct node *node = value;
-        if (node->up && !gated_node_supports(GATED_MACVLAN, node->inventory->rules))
-            return err_say(why, -ENOTSUP, "node %s does not support macvlan: upgrade it first",
-                           node->name);
-    }
-    return 0;
+    return compat_check_macvlan(s, why);
 }
 
 static const Orlop__Network *find_network(const Orlop__App *app, const char *key) {

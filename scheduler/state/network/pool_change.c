@@ -3,7 +3,6 @@
 
 #include <errno.h>
 
-#include "proto/model/state_version.h"
 #include "proto/model/tenant.h"
 #include "proto/model/value.h"
 

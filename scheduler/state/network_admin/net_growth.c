@@ -5,7 +5,6 @@
 
 #include "net_standalone.h"
 #include "proto/model/microvm.h"
-#include "proto/model/state_version.h"
 #include "scheduler/state/network/net.h"
 
 /* A running micro-VM's routes cannot be changed. With a single non-internal network, its default
@@ -28,24 +27,15 @@ static int check_no_vm_blocks_growth(const struct state *s, const struct network
     return 0;
 }
 
-static int check_nodes_support_growth(const struct state *s, struct err *why) {
-    list_each (it, &s->nodes_changed) {
-        const struct node *n = list_entry(it, struct node, changed);
-        if (n->inventory->rules < RULES_NETWORKS_GROW)
-            return err_say(why, -EBUSY, "node %s runs an older release", n->name);
-    }
-    return 0;
-}
-
 /* Tenant networks cannot grow, because quotas assume a fixed subnet size. */
 int net_may_grow(const struct state *s, const struct network *n, uint32_t prefix_len,
                  struct err *why) {
     const Orlop__Network *def = n->retired ? NULL : net_definition(n);
-    if (s->rules < RULES_NETWORKS_GROW || !def || *def->subnet || *n->tenant ||
-        prefix_len >= n->prefix_len || prefix_len < NET_LARGEST_PREFIX)
+    if (!def || *def->subnet || *n->tenant || prefix_len >= n->prefix_len ||
+        prefix_len < NET_LARGEST_PREFIX)
         return err_say(why, -ENOTSUP, "network %s cannot grow to /%u", n->name, prefix_len);
     int r = net_check_around(s, n, prefix_len, why);
-    if (!r) r = check_nodes_support_growth(s, why);
+    if (!r) r = compat_check_network_growth(s, why);
     return r < 0 ? r : check_no_vm_blocks_growth(s, n, why);
 }
 

@@ -7,7 +7,6 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/device_kinds.h"
-#include "proto/model/state_version.h"
 
 bool devices_are_known(const struct node *n) {
     return n && n->inventory->reports_devices && n->state->rules >= RULES_DEVICES;

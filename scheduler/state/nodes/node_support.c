@@ -4,8 +4,6 @@
 #include <errno.h>
 
 #include "proto/base/str.h"
-#include "proto/model/checkout_mount.h"
-#include "proto/model/state_version.h"
 #include "scheduler/state/policy.h"
 
 static const Orlop__Tenant *owner_of(const struct state *s, const struct spec_service *def) {
@@ -18,7 +16,6 @@ bool node_support_needs_kvm(const struct state *s, const struct spec_service *de
 }
 
 bool node_support_needs_egress(const struct state *s, const struct spec_service *def) {
-    if (s->rules < RULES_EGRESS) return false;
     const Orlop__Tenant *t = owner_of(s, def);
     return *def->def->egress || (t && *t->egress);
 }
@@ -48,28 +45,15 @@ static bool has_guest_kernel(const Orlop__Inventory *has, const char *name) {
 
 int node_support_check(const struct node *n, const struct spec_service *def, struct err *why) {
     const Orlop__Inventory *has = n->inventory; /* read last: it is rarely in the CPU cache */
-    if (node_support_needs_egress(n->state, def) && !gated_node_supports(GATED_EGRESS, has->rules))
-        return err_say(why, -ENOSPC,
-                       "%s has an egress policy, which node %s cannot enforce: upgrade the node",
-                       def->def->name, n->name);
+    if (compat_check_placement(n, def, why) < 0) return -ENOSPC;
     if (node_support_needs_ipv6(n->state, def) && !has->ipv6)
-        return err_say(why, -ENOSPC, "%s is in a network with IPv6, but node %s %s", def->def->name,
-                       n->name,
-                       gated_node_supports(GATED_IPV6, has->rules) ? "has IPv6 disabled"
-                                                                   : "runs an older release");
+        return err_say(why, -ENOSPC, "%s is in a network with IPv6, but node %s has IPv6 disabled",
+                       def->def->name, n->name);
     if (def->def->start_needs_lease && !has->standby)
         return err_say(why, -ENOSPC,
                        "%s has a standby, which node %s does not support: upgrade the node, and "
                        "end the exec and attach sessions from before its upgrade",
                        def->def->name, n->name);
-    if (*def->def->sandbox && !gated_node_supports(GATED_SANDBOXES, has->rules))
-        return err_say(why, -ENOSPC, "node %s does not support sandboxes: upgrade it", n->name);
-    if (checkout_mount_is_in_service(def->def) &&
-        !gated_node_supports(GATED_CHECKOUT_MOUNTS, has->rules))
-        return err_say(
-            why, -ENOSPC,
-            "%s has a writable relative mount, which node %s does not support: upgrade it",
-            def->def->name, n->name);
     if (*def->def->kernel && !has_guest_kernel(has, def->def->kernel))
         return err_say(why, -ENOSPC, "%s needs the guest kernel %.64s, which node %s does not have",
                        def->def->name, def->def->kernel, n->name);
@@ -78,13 +62,5 @@ int node_support_check(const struct node *n, const struct spec_service *def, str
         return err_say(why, -ENOSPC,
                        "%s belongs to an untrusted tenant and requires KVM; node %s uses emulation",
                        def->def->name, n->name);
-    return 0;
-}
-
-int node_support_check_all(const struct state *s, enum gated_setting setting, struct err *why) {
-    list_each (it, &s->nodes_changed) {
-        const struct node *n = list_entry(it, struct node, changed);
-        if (gated_check_node(setting, n->name, n->inventory->rules, why) < 0) return -ENOTSUP;
-    }
     return 0;
 }

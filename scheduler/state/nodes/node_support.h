@@ -3,7 +3,6 @@
 #ifndef ORLOP_SCHEDULER_STATE_NODE_SUPPORT_H
 #define ORLOP_SCHEDULER_STATE_NODE_SUPPORT_H
 
-#include "proto/model/setting_versions.h"
 #include "scheduler/state/state.h"
 
 bool node_support_needs_kvm(const struct state *s, const struct spec_service *def);
@@ -12,8 +11,5 @@ bool node_support_needs_ipv6(const struct state *s, const struct spec_service *d
 /* Returns -ENOSPC with the reason if N lacks one of these. */
 must_use int node_support_check(const struct node *n, const struct spec_service *def,
                                 struct err *why);
-/* Returns -ENOTSUP if the release of any node lacks SETTING. */
-must_use int node_support_check_all(const struct state *s, enum gated_setting setting,
-                                    struct err *why);
 
 #endif

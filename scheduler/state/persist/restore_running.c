@@ -7,7 +7,6 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "proto/model/state_version.h"
 #include "scheduler/state/data/data_mounts.h"
 #include "scheduler/state/data/locality.h"
 #include "scheduler/state/network/blocks.h"

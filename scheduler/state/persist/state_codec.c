@@ -8,7 +8,6 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/codec/sanitize.h"
-#include "proto/model/state_version.h"
 #include "scheduler/state/apps/job_state.h"
 #include "scheduler/state/apps/secret_store.h"
 #include "scheduler/state/identity/members.h"

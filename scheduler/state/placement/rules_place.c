@@ -8,7 +8,6 @@
 #include "proto/base/host.h"
 #include "proto/base/str.h"
 #include "proto/model/microvm.h"
-#include "proto/model/state_version.h"
 #include "proto/model/tenant.h"
 #include "scheduler/state/data/data_inventory.h"
 #include "scheduler/state/data/volume_groups.h"

@@ -9,7 +9,6 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/revision.h"
-#include "proto/model/state_version.h"
 #include "scheduler/state/swap_locks.h"
 #include "update.h"
 
@@ -82,7 +81,6 @@ bool app_history_has_failed(const struct app *a, const struct spec *p) {
 }
 
 bool app_history_is_rejected(const struct app *a) {
-    if (legacy_applies(a)) return legacy_is_rejected(a);
     return *a->release.newest->revert_reason != '\0';
 }
 

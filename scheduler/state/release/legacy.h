@@ -4,7 +4,6 @@
 #define ORLOP_SCHEDULER_STATE_RELEASE_LEGACY_H
 
 #include "proto/base/buf.h"
-#include "proto/model/state_version.h"
 #include "update.h"
 
 static inline bool legacy_applies(const struct app *a) {
@@ -26,12 +25,9 @@ struct spec *legacy_pin_accepted(const struct app *a);
 const struct spec *legacy_accepted_spec_of(const struct service *svc);
 const struct spec *legacy_job_spec(const struct service *job);
 bool legacy_has_candidate(const struct service *svc);
-bool legacy_is_rejected(const struct app *a);
 bool legacy_is_failing(const struct app *a, const struct spec_service *def);
 struct spec *legacy_served_revision(const struct app *a);
 bool legacy_reverts_network_change(const struct service *svc);
-/* Whether RELEASE, from legacy_pin_accepted(), is only the last revision that was accepted as a whole. */
-bool legacy_is_older_revision(const struct app *a, const struct spec *release);
 
 must_use int legacy_make_revision(const struct state *s, const struct app *a,
                                   const Orlop__AppApplyRequest *r, bool asked, struct spec **ret,
@@ -65,9 +61,6 @@ bool legacy_is_ready_to_accept(const struct app *a);
 const struct spec *legacy_next_fallback(const struct app *a, size_t *pos);
 bool legacy_is_added(const struct service *svc);
 bool legacy_is_stopped(const struct service *svc);
-/* Why the removals of the release have failed, or why it was reverted as a whole. NULL for all but one service. */
-const char *legacy_removal_failure(const struct service *svc);
-const char *legacy_revert_reason(const struct service *svc);
 /* -EBUSY: a restore or a move prevents the revert of a network change for now. */
 must_use int legacy_check_revert(const struct service *svc, struct err *why);
 const Orlop__Service *legacy_task_definition(const struct task *t);

@@ -59,7 +59,7 @@ const struct spec_service *release_job_def(const struct service *job) {
 }
 
 bool release_is_trying(const struct service *svc) {
-    return legacy_applies(svc->app) ? legacy_has_candidate(svc) : svc->trial != TRIAL_NONE;
+    return svc->trial != TRIAL_NONE;
 }
 
 bool release_is_pending_for(const struct service *svc) {
@@ -78,7 +78,6 @@ bool release_has_stopped_migration(const struct service *svc) {
 }
 
 bool release_has_pending_admin_removal(const struct app *a) {
-    if (legacy_applies(a)) return legacy_requested(a->spec) && !a->spec->restricted;
     if (!a->release.candidate) return false;
 
     const struct spec *accepted = a->release.accepted, *p = app_history_at(a, 0);

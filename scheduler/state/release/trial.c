@@ -79,7 +79,7 @@ bool trial_choose_all(const struct app *a, const struct spec *requested,
 /* --- results --------------------------------------------------------------------------------- */
 
 bool trial_is_monitoring(const struct service *svc) {
-    return (svc->trial == TRIAL_ADDED || legacy_is_added(svc)) && rule_active(svc);
+    return svc->trial == TRIAL_ADDED && rule_active(svc);
 }
 
 bool trial_is_stopped(const struct service *svc) {

@@ -12,7 +12,6 @@
 #include "proto/base/image_name.h"
 #include "proto/model/revision.h"
 #include "proto/model/rollback_effects.h"
-#include "proto/model/state_version.h"
 #include "scheduler/state/release/release.h"
 #include "scheduler/state/rules.h"
 #include "service_parts.h"
@@ -241,13 +240,6 @@ static void compose_code_of_services(struct composer *c) {
 
 /* --- the result ------------------------------------------------------------------------------ */
 
-/* An older scheduler does not know this field, and would compute another hash for the service. */
-static void clear_version_keys(Orlop__App *app) {
-    static char none[] = "";
-    for (size_t i = 0; i < app->n_secrets; i++) app->secrets[i]->version_of = none;
-    for (size_t i = 0; i < app->n_configs; i++) app->configs[i]->version_of = none;
-}
-
 int rollback_compose(const struct rollback_input *in, struct arena *arena, struct rollback *ret) {
     struct composer c = {.in = in, .arena = arena, .plan = &ret->plan};
     if (in->code_only && in->named.n)
@@ -263,8 +255,5 @@ int rollback_compose(const struct rollback_input *in, struct arena *arena, struc
     if (draft_finish(&c.draft, &app) < 0) return -ENOMEM;
     app.n_repeated_migrations = 0;
     ret->manifest = arena_copy(arena, &app.base);
-    if (!ret->manifest) return -ENOMEM;
-
-    if (in->app->state->rules < RULES_STORED_RELEASE) clear_version_keys(ret->manifest);
-    return 0;
+    return ret->manifest ? 0 : -ENOMEM;
 }

@@ -6,7 +6,6 @@
 
 #include "cli/compose/compose.h"
 #include "proto/base/mem.h"
-#include "proto/model/setting_versions.h"
 
 static struct arena arena;
 
@@ -36,33 +35,15 @@ static void test_only_an_explicit_pause_pauses(void **state) {
     assert_int_equal(s->update->failure_action, ORLOP__UPDATE_CONFIG__ACTION__PAUSE);
 }
 
-static void test_stop_first_is_dropped_before_version_10(void **state) {
-    (void) state;
+static void test_stop_first_applies_to_rollbacks_too(void **) {
     const Orlop__App *app = load("{order: stop-first}");
-    assert_null(gated_drop_stop_first(app, 10));
     assert_true(app->services[0]->update->stop_first && app->services[0]->rollback->stop_first);
-    assert_int_equal(gated_check_schedulers(gated_newest_setting_in_app(app), 9, NULL), -ENOTSUP);
-
-    assert_non_null(gated_drop_stop_first(app, 9));
-    assert_int_equal(gated_newest_setting_in_app(app), GATED__COUNT);
-    assert_null(gated_drop_stop_first(app, 9));
-}
-
-static void test_content_versions_need_version_10(void **state) {
-    (void) state;
-    Orlop__App *app = load("{}");
-    Orlop__Content secret = ORLOP__CONTENT__INIT, *secrets[] = {&secret};
-    secret.version_of = app->name;
-    app->secrets = secrets;
-    app->n_secrets = 1;
-    assert_int_equal(gated_scheduler_version(gated_newest_setting_in_app(app)), 10);
 }
 
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_an_explicit_pause_pauses),
-        cmocka_unit_test(test_stop_first_is_dropped_before_version_10),
-        cmocka_unit_test(test_content_versions_need_version_10),
+        cmocka_unit_test(test_stop_first_applies_to_rollbacks_too),
     };
     arena_init(&arena, 16 << 20);
     const int r = cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,6 @@
 orlop_unit_test(test_check SOURCES test_check.c LIBS orlop_proto)
 orlop_unit_test(test_pools SOURCES test_pools.c LIBS orlop_proto)
+orlop_unit_test(test_upgrade SOURCES test_upgrade.c LIBS orlop_proto)
 orlop_unit_test(test_egress SOURCES test_egress.c LIBS orlop_proto)
 orlop_unit_test(test_ipv6 SOURCES test_ipv6.c LIBS orlop_proto)
 orlop_unit_test(test_guest SOURCES test_guest.c LIBS orlop_guest_frames PkgConfig::libprotobuf_c)

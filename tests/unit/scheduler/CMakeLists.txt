@@ -2,7 +2,7 @@ add_library(orlop_scheduler_testlib STATIC scenario.c scenario_nodes.c tenancy.c
 target_link_libraries(orlop_scheduler_testlib PUBLIC orlop_options orlop_test_state orlop_scheduler)
 
 orlop_unit_test(test_scheduler_scenarios SOURCES test_scenarios.c LIBS orlop_scheduler_testlib orlop_test_fit)
-target_compile_definitions(test_scheduler_scenarios PRIVATE
+target_compile_definitions(orlop_scheduler_testlib PUBLIC
   SCENARIO_DIR="${CMAKE_CURRENT_SOURCE_DIR}/scenarios")
 orlop_unit_test(test_scheduler_random SOURCES test_random.c random_verbs.c LIBS orlop_scheduler_testlib orlop_test_fit)
 orlop_unit_test(test_release_model SOURCES test_release_model.c release_model.c release_sim.c random_verbs.c LIBS orlop_scheduler_testlib)
@@ -14,7 +14,7 @@ orlop_unit_test(test_packing SOURCES test_packing.c LIBS orlop_test_state)
 target_compile_definitions(test_packing PRIVATE RECORDED="${CMAKE_CURRENT_SOURCE_DIR}/packing.txt")
 orlop_unit_test(test_replay SOURCES test_replay.c LIBS orlop_scheduler_core)
 target_compile_definitions(test_replay PRIVATE RECORDINGS="${CMAKE_CURRENT_BINARY_DIR}/replay")
-foreach(release 0.1.0 0.2.0 0.3.0 0.4.0 0.5.0)
+foreach(release 0.1.0 0.2.0 0.3.0 0.4.0 0.5.0 0.6.0)
   file(ARCHIVE_EXTRACT INPUT ${CMAKE_CURRENT_SOURCE_DIR}/replay/${release}.tar.xz DESTINATION ${CMAKE_CURRENT_BINARY_DIR}/replay)
 endforeach()
 orlop_unit_test(test_scheduler_state SOURCES test_state.c LIBS orlop_scheduler_testlib)

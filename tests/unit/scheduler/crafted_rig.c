@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "crafted_rig.h"
 
-#include "proto/model/state_version.h"
 #include "scheduler/state/apply/apply.h"
 
 int setup(void **state) {

@@ -13,6 +13,7 @@
 #include "members.h"
 #include "metrics.pb-c.h"
 #include "proto/base/mem.h"
+#include "proto/model/upgrade.h"
 
 enum { BEAT_MS = 1000 };
 
@@ -26,6 +27,7 @@ static void session_send_hello(struct fake_node *n) {
     Orlop__AgentUp m = ORLOP__AGENT_UP__INIT;
     Orlop__Hello h = ORLOP__HELLO__INIT;
     Orlop__Inventory inv = ORLOP__INVENTORY__INIT;
+    inv.rules = STATE_VERSION_NEWEST;
     Orlop__Version acked = ORLOP__VERSION__INIT;
     uint8_t store[16] = {0}, key[32] = {n->key};
     uint32_t vouched = STRANGER;

@@ -12,6 +12,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/model/upgrade.h"
 
 /* --- the loop -------------------------------------------------------------------------------- */
 
@@ -58,6 +59,7 @@ static void session_send_hello(struct rig *r) {
     Orlop__AgentUp m = ORLOP__AGENT_UP__INIT;
     Orlop__Hello h = ORLOP__HELLO__INIT;
     Orlop__Inventory inv = ORLOP__INVENTORY__INIT;
+    inv.rules = STATE_VERSION_NEWEST;
     Orlop__Version acked = ORLOP__VERSION__INIT;
     inv.memory_bytes = UINT64_C(4) << 30;
     inv.cpu_millis = 4000;

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "scenario_int.h"
 
+#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "scheduler/api/app_state.h"
@@ -87,7 +89,7 @@ static void observe(void *ctx, const struct change *c) {
         snprintf(name, sizeof name, "%s", c->node->name);
     else if (c->network)
         snprintf(name, sizeof name, "%s", c->network->name);
-    if (c->kind == CHANGE_NETWORK_REMOVED && sc->s.rules == RULES_NEWEST)
+    if (c->kind == CHANGE_NETWORK_REMOVED && sc->s.rules == STATE_VERSION_NEWEST)
         ensure(!c->network->n_users);
     if (c->kind == CHANGE_NODE_REMOVED) scenario__close_session(sc, name);
     buf_printf(sc->out, "  %s %s", kind_name(c->kind), name);
@@ -405,6 +407,19 @@ static void do_rest(struct scenario *sc) {
 
 /* --- planning -------------------------------------------------------------------------------- */
 
+/* Continues from a state that an older release has stored. */
+static void do_load(struct scenario *sc, const char *name) {
+    auto_free char *path = mem_printf(SCENARIO_DIR "/stored/%s.snapshot", name), *data = NULL;
+    size_t len;
+    ensure(path && fd_read_file(AT_FDCWD, path, 1 << 20, &data, &len) == 0);
+
+    state_fini(&sc->s);
+    ensure(state_decode(&sc->s, (const uint8_t *) data, len, NULL) == 0);
+    state_observe(&sc->s, observe, sc);
+    sc->idx = sc->requests = sc->s.applied_idx; /* each request had an entry */
+    sc->now_ms = sc->s.now_ms;
+}
+
 static void do_upgrade(struct scenario *sc) {
     struct plan p;
     plan_init(&p, &sc->s, sc->now_ms, UINT64_MAX);
@@ -602,10 +617,12 @@ static void command(struct scenario *sc, char **w, size_t n) {
         do_ps(sc);
     else if (str_eq(c, "volumes"))
         do_volumes(sc);
+    else if (str_eq(c, "load"))
+        do_load(sc, w[1]);
     else if (str_eq(c, "upgrade"))
         do_upgrade(sc);
     else if (str_eq(c, "rules"))
-        ensure(str_to_u32(w[1], RULES_NEWEST, &sc->s.rules) == 0);
+        ensure(str_to_u32(w[1], STATE_VERSION_NEWEST, &sc->s.rules) == 0);
     else if (str_eq(c, "acks")) {
         sc->acks = str_eq(w[1], "on");
         sc->frozen_ack = sc->s.applied_idx;
@@ -659,7 +676,7 @@ void scenario__init(struct scenario *sc, struct buf *out) {
     Orlop__EntryIncarnation inc = ORLOP__ENTRY_INCARNATION__INIT;
     inc.inc = 1;
     scenario__apply_one(sc, ORLOP__ENTRY__WHAT_INCARNATION, &inc);
-    sc->s.rules = RULES_NEWEST;
+    sc->s.rules = STATE_VERSION_NEWEST;
 }
 
 void scenario__fini(struct scenario *sc) {

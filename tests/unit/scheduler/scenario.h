@@ -48,7 +48,8 @@
  *   failover APP SVC auto|manual|force SILENT-MS [AGE-MS]
  *   step APP [FAILURE]              nodes have done the phase of its swap, or have failed
  *   backup    restore               the state as it was at the last backup
- *   rules N                         by which entries are applied from here on: proto/model/state_version.h
+ *   rules N                         the state version for the following entries. The planner knows only the newest
+ *   load NAME       upgrade         continues from stored/NAME.snapshot; raises its state version
  *   upgrade                         the leader raises the state version
  *   secret NAME DATA    secret-rm NAME    snapshot-rm NAME    tenant-rm NAME
  *   asks                            from here on the leader admits each request first

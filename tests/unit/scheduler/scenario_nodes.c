@@ -4,7 +4,6 @@
 
 #include "proto/base/str.h"
 #include "proto/model/endpoints.h"
-#include "proto/model/state_version.h"
 #include "scenario_int.h"
 #include "scheduler/plan/gate.h"
 #include "scheduler/plan/rebalance.h"
@@ -67,7 +66,8 @@ void scenario__node(struct scenario *sc, char **w, size_t n, uint8_t store) {
     uint32_t mib = 4096;
     char no_kvm[] = "there is no /dev/kvm";
     inv.no_microvms = no_kvm;
-    inv.standby = true;
+    inv.rules = STATE_VERSION_NEWEST;
+    inv.standby = inv.limits_disk = true;
     for (size_t i = 2; i < n; i++) {
         if (str_starts(w[i], "microvms="))
             inv.microvms = w[i] + strlen("microvms=");
@@ -78,7 +78,7 @@ void scenario__node(struct scenario *sc, char **w, size_t n, uint8_t store) {
         else if (str_eq(w[i], "standby=no"))
             inv.standby = false;
         else if (str_starts(w[i], "disk="))
-            inv.rules = RULES_NEWEST, inv.limits_disk = str_eq(w[i], "disk=limited");
+            inv.limits_disk = str_eq(w[i], "disk=limited");
         else
             ensure(str_starts(w[i], "memory=") && str_to_u32(w[i] + 7, UINT32_MAX, &mib) == 0);
     }

@@ -143,6 +143,7 @@ int setup(void **state) {
     memset(&f, 0, sizeof f);
     state_init(&f.sched.state);
     orlop__inventory__init(&f.says);
+    f.says.rules = STATE_VERSION_NEWEST;
     f.sched.loop = &f.loop;
     assert_int_equal(uv_loop_init(&f.loop), 0);
     return agents_new(&f.sched, &f.agents);
@@ -196,6 +197,7 @@ void sync_node(char *node) {
     Orlop__Inventory inventory = ORLOP__INVENTORY__INIT;
     Orlop__EntryNodeRegister r = ORLOP__ENTRY_NODE_REGISTER__INIT;
     Orlop__EntryNodeSync e = ORLOP__ENTRY_NODE_SYNC__INIT;
+    inventory.rules = STATE_VERSION_NEWEST;
     r.node = e.node = node;
     r.store = (ProtobufCBinaryData){sizeof store, store};
     r.inventory = &inventory;

@@ -19,7 +19,7 @@
 int tenancy_setup(void **state) {
     struct fixture *f = mem_zalloc(sizeof *f);
     state_init(&f->state);
-    f->state.rules = RULES_NEWEST;
+    f->state.rules = STATE_VERSION_NEWEST;
     f->client[0] = 1;
     *state = f;
     return 0;

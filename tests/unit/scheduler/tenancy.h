@@ -3,7 +3,6 @@
 #ifndef ORLOP_TESTS_UNIT_SCHEDULER_TENANCY_H
 #define ORLOP_TESTS_UNIT_SCHEDULER_TENANCY_H
 
-#include "proto/model/state_version.h"
 #include "scheduler/state/state.h"
 
 struct fixture {

@@ -151,12 +151,6 @@ static void test_the_leader_refuses_concurrent_writes(void **state) {
     assert_false(race_for_quota());
 }
 
-static void test_apply_refuses_them_in_older_state_versions(void **state) {
-    (void) state;
-    sched.state.rules = RULES_LEADER_ADMITS - 1;
-    assert_true(race_for_quota());
-}
-
 static void test_a_waiting_write_sees_a_lowered_quota(void **state) {
     (void) state;
     struct bus_stream *a = up("acme", "aa"), *b = up("acme", "bb");
@@ -231,7 +225,6 @@ int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
         T(test_the_leader_refuses_concurrent_writes),
-        T(test_apply_refuses_them_in_older_state_versions),
         T(test_a_waiting_write_sees_a_lowered_quota),
         T(test_tenants_take_turns),
         T(test_a_write_is_dropped_with_its_client),

@@ -143,59 +143,6 @@ static void test_a_swap_holds_the_same_services(void **state) {
 
 /* --- beside a scheduler of release 0.2.0 ----------------------------------------------------- */
 
-static void test_logins_stay_where_the_older_one_looks(void **state) {
-    struct fixture *f = *state;
-    Orlop__AppApplyRequest r = ORLOP__APP_APPLY_REQUEST__INIT;
-    Orlop__RegistryLogin login = ORLOP__REGISTRY_LOGIN__INIT, *one = &login;
-    struct shop s;
-    f->state.rules = RULES_FIRST;
-    tenancy_shop_init(&s, "");
-    login.registry = "reg.example";
-    s.app.logins = r.logins = &one;
-    s.app.n_logins = r.n_logins = 1;
-    assert_int_equal(credentials_extract(&f->state, &s.app, &r.logins, &r.n_logins, NULL), 0);
-    assert_int_equal(s.app.n_logins, 1);
-    assert_int_equal(r.n_logins, 0);
-}
-
-static void test_no_quota_is_set_that_the_older_one_drops(void **state) {
-    struct fixture *f = *state;
-    Orlop__Tenant t = tenancy_tenant("acme");
-    Orlop__TenantSetRequest r = ORLOP__TENANT_SET_REQUEST__INIT;
-    f->state.rules = RULES_FIRST;
-    r.wanted = &t;
-    t.disk_bytes = 1 << 30;
-    assert_int_equal(apply_admits(&f->state, ORLOP__ENTRY__WHAT_TENANT_SET, &r.base, NULL),
-                     -ENOTSUP);
-    t.disk_bytes = 0;
-    t.requests = DEFAULT_TENANT_REQUESTS;
-    t.connections = DEFAULT_TENANT_CONNECTIONS;
-    assert_int_equal(apply_admits(&f->state, ORLOP__ENTRY__WHAT_TENANT_SET, &r.base, NULL), 0);
-    assert_int_equal(t.requests + t.connections, 0);
-}
-
-static void test_no_placeholder_is_written_that_the_older_one_refuses(void **state) {
-    struct fixture *f = *state;
-    struct shop s;
-    f->state.rules = RULES_FIRST;
-    tenancy_shop_init(&s, "");
-    s.volume.name = "data-{{.Task.Slot}}";
-    assert_int_equal(tenancy_up(f, &s).code, -ENOTSUP);
-}
-
-static void test_no_oneoff_joins_what_the_older_one_refuses(void **state) {
-    struct fixture *f = *state;
-    char mode[80];
-    struct shop s;
-    f->state.rules = RULES_FIRST;
-    tenancy_shop_init(&s, "");
-    assert_int_equal(tenancy_up(f, &s).code, 0);
-    snprintf(mode, sizeof mode, "container:%064d", 1);
-    s.web.pid_mode = mode;
-    assert_int_equal(tenancy_run_once(f, &s, "once").code, -ENOTSUP);
-    assert_int_equal(tenancy_up(f, &s).code, -ENOTSUP);
-}
-
 static void test_a_label_is_met_as_the_older_one_has_it(void **state) {
     struct fixture *f = *state;
     struct shop s;
@@ -203,7 +150,7 @@ static void test_a_label_is_met_as_the_older_one_has_it(void **state) {
     struct node *n = tenancy_run_task(f, "acme@shop", 1)->node;
     assert_int_equal(state__set_label(n, "disk", "SSD"), 0);
     assert_true(rule_meets(n, "node.labels.disk == ssd"));
-    f->state.rules = RULES_FIRST;
+    f->state.rules = 1;
     assert_false(rule_meets(n, "node.labels.disk == ssd"));
 }
 
@@ -214,7 +161,7 @@ static void test_the_newer_rules_begin_with_the_same_statuses(void **state) {
     open_shop(f, &s);
     struct task *lost = tenancy_run_task(f, "acme@shop", 1),
                 *kept = tenancy_run_task(f, "acme@shop", 2);
-    f->state.rules = RULES_FIRST;
+    f->state.rules = 1;
     lost->status.anonymous = true;
     plan_init(&p, &f->state, 0, 0);
     plan_state_version(&p);
@@ -235,10 +182,6 @@ int main(void) {
         TEST(test_a_name_means_the_same_network),
         TEST(test_a_removed_volume_that_was_made_anew_keeps_its_home),
         TEST(test_a_swap_holds_the_same_services),
-        TEST(test_logins_stay_where_the_older_one_looks),
-        TEST(test_no_quota_is_set_that_the_older_one_drops),
-        TEST(test_no_placeholder_is_written_that_the_older_one_refuses),
-        TEST(test_no_oneoff_joins_what_the_older_one_refuses),
         TEST(test_a_label_is_met_as_the_older_one_has_it),
         TEST(test_the_newer_rules_begin_with_the_same_statuses),
     };

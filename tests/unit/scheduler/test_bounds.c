@@ -7,7 +7,6 @@
 
 #include "bounds_rig.h"
 #include "proto/base/mem.h"
-#include "proto/model/state_version.h"
 #include "scheduler/features/images/state/images.h"
 #include "scheduler/state/admission/credentials_extract.h"
 #include "scheduler/state/apply/apply.h"
@@ -97,7 +96,7 @@ static void test_logins_that_are_too_large_change_nothing(void **unused) {
     assert_int_equal(apply_one(ORLOP__ENTRY__WHAT_APP_APPLY, &r).code, -E2BIG);
     assert_null(state_app(&state, "shop"));
 
-    state.rules = RULES_NEWEST;
+    state.rules = STATE_VERSION_NEWEST;
     app.logins = &logins; /* as the API has it: beside the app, and without them */
     app.n_logins = 1;
     assert_int_equal(credentials_extract(&state, &app, &r.logins, &r.n_logins, NULL), 0);
@@ -158,7 +157,7 @@ static void test_a_tenant_pushes_out_no_volumes_of_others(void **unused) {
     enum { PART = STATE_HOMES_MAX / 8 };
     char name[32];
     (void) unused;
-    state.rules = RULES_NEWEST;
+    state.rules = STATE_VERSION_NEWEST;
     assert_int_equal(locality_record_volume_node(&state, "data", "n1", 0), 0);
     assert_int_equal(locality_record_volume_node(&state, "umbra@data", "n1", 0), 0);
     for (int i = 0; i < PART + 10; i++) {
@@ -195,7 +194,7 @@ static void test_tenants_leave_networks_by_hand_to_administrators(void **unused)
     struct network *n;
     char name[16];
     (void) unused;
-    state.rules = RULES_NEWEST;
+    state.rules = STATE_VERSION_NEWEST;
     assert_int_equal(pools_parse("10.128.0.0/10", "", &state.pools, NULL), 0);
     def.key = def.name = name;
     for (int i = 0; i < NET_STANDALONE_MAX; i++) {
@@ -296,7 +295,7 @@ static void test_a_snapshot_pushes_out_no_volumes(void **unused) {
         snprintf(name, sizeof name, "acme@v%d", i);
         assert_int_equal(locality_record_volume_node(&state, name, "n1", 0), 0);
     }
-    state.rules = RULES_NEWEST;
+    state.rules = STATE_VERSION_NEWEST;
     assert_int_equal(state_encode(&state, &data, &len), 0);
     state_fini(&state);
     assert_int_equal(state_decode(&state, data, len, NULL), 0);

@@ -81,7 +81,7 @@ static int setup(void **state) {
     state_init(&sc.s);
     manifest_text_init(&sc.manifest);
     sc.s.inc = 1;
-    sc.s.rules = RULES_NEWEST;
+    sc.s.rules = STATE_VERSION_NEWEST;
     scenario__lines(&sc, "$ node n1");
     scenario__lines(&sc, *state);
     scenario__lines(&sc, "$ node n2\n$ node n3");

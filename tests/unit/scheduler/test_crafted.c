@@ -313,7 +313,7 @@ static void test_an_administrator_keeps_a_port_that_a_tenant_has_too(void **stat
     assert_string_equal(tenancy_up(f, &s).text, "");
     tenancy_run_task(f, "acme@shop", 1);
     assert_string_equal(tenancy_up(f, &admins).text, "");
-    f->state.rules = RULES_NEWEST;
+    f->state.rules = STATE_VERSION_NEWEST;
     assert_string_equal(tenancy_up(f, &admins).text, "");
     admins.web.image = "image:2";
     assert_string_equal(tenancy_up(f, &admins).text, "");

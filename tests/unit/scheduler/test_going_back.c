@@ -6,7 +6,6 @@
 
 #include "crafted_rig.h"
 #include "proto/base/mem.h"
-#include "proto/model/state_version.h"
 #include "scheduler/state/data/removed_clones.h"
 
 /* One replica as S says serves. Then REPLICAS small ones fail. */

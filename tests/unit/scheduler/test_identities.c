@@ -13,7 +13,6 @@
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "proto/identity/token.h"
-#include "proto/model/state_version.h"
 #include "scheduler/cluster/ca.h"
 #include "scheduler/cluster/sign.h"
 #include "scheduler/features/tenants/state/tenants.h"
@@ -232,7 +231,7 @@ static void test_a_clock_that_was_behind_expires_no_long_lived_token(void **stat
     e.clock_set = &set;
     set.time_unix_ms = f->now_ms;
     begin(f);
-    f->state.rules = RULES_CLOCK_HEALS;
+    f->state.rules = 8;
     f->now_ms += INT64_C(1000) * HOUR_MS;
     assert_int_equal(add_token_for(f, 'x', "node", 0, 100).code, 0);
     assert_int_equal(apply_one(f, &e).code, 0);
@@ -248,7 +247,7 @@ static void test_a_corrected_clock_revives_and_extends_no_token(void **state) {
     set.time_unix_ms = f->now_ms;
     begin(f);
     assert_int_equal(apply_one(f, &e).code, -ENOTSUP);
-    f->state.rules = RULES_CLOCK_HEALS;
+    f->state.rules = 8;
     f->now_ms += INT64_C(1000) * HOUR_MS;
     assert_int_equal(add_token(f, 'x', "node", 0).code, 0);
     f->now_ms++;
@@ -511,10 +510,10 @@ static void test_key_that_is_kept_is_changed_by_nothing(void **state) {
     Orlop__Entry e = ORLOP__ENTRY__INIT;
     begin(f);
     assert_int_equal(give_key(f, "alpha", 1, 'a', 'b').code, 0);
-    f->state.rules = RULES_ONE_KEY - 1;
+    f->state.rules = 6;
     fix_key(f, "alpha", 'a');
     assert_string_equal(taken_keys(f), "ab");
-    f->state.rules = RULES_ONE_KEY;
+    f->state.rules = 7;
     fix_key(f, "alpha", 'a');
     assert_string_equal(taken_keys(f), "a");
     assert_int_equal(give_key(f, "alpha", 1, 'a', 'b').code, 0);
@@ -674,7 +673,7 @@ static void test_a_restore_gives_no_tenant_to_other_people(void **state) {
     Orlop__EntryRestore restore = ORLOP__ENTRY_RESTORE__INIT;
     Orlop__Entry e = ORLOP__ENTRY__INIT;
     size_t at = 0;
-    f->state.rules = RULES_NEWEST;
+    f->state.rules = STATE_VERSION_NEWEST;
     assert_int_equal(add_ca(f, "ca", "").code, 0);
     make_tenant(f, "acme");
     make_tenant(f, "stays");

@@ -8,7 +8,6 @@
 #include <cmocka.h>
 
 #include "proto/base/mem.h"
-#include "proto/model/state_version.h"
 #include "scenario_int.h"
 #include "scheduler/core/problem_privacy.h"
 #include "scheduler/features/webhooks/incidents.h"
@@ -40,7 +39,7 @@ static int setup(void **state) {
     state_init(&sc.s);
     manifest_text_init(&sc.manifest);
     sc.s.inc = 1;
-    sc.s.rules = RULES_NEWEST;
+    sc.s.rules = STATE_VERSION_NEWEST;
     chat = (struct incidents){.changed = on_changed};
     orlop__stored_webhook__init(&webhook);
     scenario__lines(&sc,

@@ -33,7 +33,7 @@ static void make_cluster(struct state *s, uint32_t rules) {
     inv.cpu_millis = 10000;
     inv.memory_bytes = UINT64_C(8) << 30;
     for (unsigned i = 1; i <= NODES; i++) {
-        inv.rules = i < NODES ? RULES_NEWEST : RULES_ENDPOINT_CHANGES - 1;
+        inv.rules = STATE_VERSION_NEWEST;
         snprintf(name, sizeof name, "n%u", i);
         made_node(s, name, &inv, NULL, 0);
     }
@@ -73,12 +73,16 @@ static struct task *web(const struct state *s, uint32_t slot) {
 static void test_one_entry_does_what_many_did(void **state) {
     struct state one, many;
     (void) state;
-    make_cluster(&one, RULES_MANY_TASKS);
-    make_cluster(&many, RULES_MANY_TASKS - 1);
+    make_cluster(&one, STATE_VERSION_NEWEST);
+    make_cluster(&many, STATE_VERSION_NEWEST);
     want(&one, "a", 110, "cpu=400"); /* 100 fit */
-    want(&many, "a", 110, "cpu=400");
     assert_int_equal(settle(&one), 1 + 10);
-    assert_int_equal(settle(&many), 110 + 100);
+    size_t entries = 0;
+    for (uint32_t replicas = 10; replicas <= 110; replicas += 10) { /* too few for a bulk entry */
+        want(&many, "a", replicas, "cpu=400");
+        entries += settle(&many);
+    }
+    assert_int_equal(entries, 110 + 100);
     for (uint32_t slot = 1; slot <= 110; slot++) {
         const struct task *x = web(&one, slot), *y = web(&many, slot);
         assert_int_equal(x->node ? x->node->number : 0, y->node ? y->node->number : 0);
@@ -96,14 +100,14 @@ static void test_each_of_many_is_held_to_its_conditions(void **state) {
     struct state s;
     struct err why;
     (void) state;
-    make_cluster(&s, RULES_MANY_TASKS);
+    make_cluster(&s, STATE_VERSION_NEWEST);
     want(&s, "a", PLAN_MANY_MIN, "");
     plan_init(p, &s, s.now_ms, UINT64_MAX);
     assert_int_equal(plan_app(p, state_app(&s, "a")), 0);
     Orlop__EntryTasksMake *e = p->entries[0]->tasks_make;
-    s.rules--;
+    s.rules = RULES_MANY_TASKS - 1;
     assert_int_equal(made_apply_all(&s, p->entries, 1, &why), -EINVAL);
-    s.rules++;
+    s.rules = STATE_VERSION_NEWEST;
     e->n_addresses--;
     assert_int_equal(made_apply_all(&s, p->entries, 1, &why), -EINVAL);
     e->n_addresses++;
@@ -128,7 +132,7 @@ static void test_many_get_no_addresses_of_another_network(void **state) {
     struct state s;
     struct err why;
     (void) state;
-    make_cluster(&s, RULES_MANY_TASKS);
+    make_cluster(&s, STATE_VERSION_NEWEST);
     want(&s, "a", PLAN_MANY_MIN, "");
     want(&s, "b", 1, "");
     plan_init(p, &s, s.now_ms, UINT64_MAX);
@@ -153,7 +157,7 @@ static void test_a_global_service_has_a_slot_on_the_last_node(void **state) {
     s.next_node = STATE_NODES_MAX - 1;
     made_node(&s, "old", &inv, NULL, 0);
     assert_int_equal(state_node(&s, "old")->number, STATE_NODES_MAX - STATE_NODES_MAX_BEFORE);
-    s.rules = RULES_MANY_NODES;
+    s.rules = STATE_VERSION_NEWEST;
     s.next_node = STATE_NODES_MAX - 1;
     made_node(&s, "last", &inv, NULL, 0);
     want(&s, "a", 1, "mode=global");
@@ -177,7 +181,7 @@ static void test_a_new_network_holds_its_app(void **state) {
     make_cluster(&s, RULES_LARGE_NETWORKS - 1);
     want(&s, "old", 2100, "");
     assert_int_equal(network_of(&s, "old")->prefix_len, 22);
-    s.rules = RULES_LARGE_NETWORKS;
+    s.rules = STATE_VERSION_NEWEST;
     want(&s, "small", 500, "");
     assert_int_equal(network_of(&s, "small")->prefix_len, 22);
     want(&s, "a", 2100, "");
@@ -201,9 +205,8 @@ static void test_a_new_network_holds_its_app(void **state) {
 
 /* As one of today begins. */
 static void make_new_cluster(struct state *s) {
-    make_cluster(s, RULES_NEWEST);
+    make_cluster(s, STATE_VERSION_NEWEST);
     s->pools.chosen = true;
-    state_node_numbered(s, NODES)->inventory->rules = RULES_NEWEST;
 }
 
 static void test_a_network_grows_around_what_runs(void **state) {
@@ -245,7 +248,7 @@ static void test_what_keeps_a_network_from_growing_is_told(void **state) {
     struct state s;
     struct err why = {0};
     (void) state;
-    make_cluster(&s, RULES_NEWEST);
+    make_cluster(&s, STATE_VERSION_NEWEST);
     want(&s, "a", 1, "");
     expect_no_growth(&s, -EBUSY, "node n4 runs an older release");
     want(&s, "b", 1, "");
@@ -293,7 +296,6 @@ static void hear(struct hearer *h, const struct state *s, const struct node *n,
         h->bytes = p->len;
         if (!d->wanted->n_services) continue;
         const Orlop__ViewService *now = d->wanted->services[0], old = h->has;
-        if (n->inventory->rules < RULES_ENDPOINT_CHANGES) assert_false(now->endpoint_changes.len);
         assert_int_equal(endpoints_apply_changes(&old, now, &h->arena, &h->has), 0);
     }
     view_free_parts(&parts);
@@ -346,7 +348,7 @@ static void test_changes_add_up_to_all_endpoints(void **state) {
     struct state s;
     uint32_t chance = 1;
     (void) state;
-    make_cluster(&s, RULES_NEWEST);
+    make_cluster(&s, STATE_VERSION_NEWEST);
     for (size_t i = 0; i < NODES; i++) arena_init(&h[i].arena, 64 << 20);
     for (unsigned step = 0; step < 600; step++) {
         chance = chance * 1664525 + 1013904223;
@@ -377,7 +379,7 @@ static void test_a_change_costs_a_few_bytes(void **state) {
     struct view_shared shared = {0};
     struct state s;
     (void) state;
-    make_cluster(&s, RULES_NEWEST);
+    make_cluster(&s, STATE_VERSION_NEWEST);
     arena_init(&h.arena, 64 << 20);
     want(&s, "a", 400, "");
     settle(&s);
@@ -421,7 +423,7 @@ static void test_a_row_of_entries_keeps_to_what_an_update_allows(void **state) {
     for (unsigned round = 0; round < 2 * 12; round++) {
         struct state s;
         unsigned parallel = 1 + round / 2;
-        make_cluster(&s, RULES_NEWEST);
+        make_cluster(&s, STATE_VERSION_NEWEST);
         want(&s, "a", 20, "image=web:1");
         settle(&s);
         for (uint32_t slot = 1; slot <= 20; slot++)

@@ -12,7 +12,6 @@
 #include "proto/base/clock.h"
 #include "proto/base/str.h"
 #include "proto/model/node_files.h"
-#include "proto/model/state_version.h"
 #include "scheduler/session/nat.h"
 #include "scheduler/session/path_faults.h"
 #include "scheduler/session/session.h"
@@ -27,7 +26,7 @@ static uint8_t key[32];
 static int setup(void **state) {
     (void) state;
     state_init(&sched.state);
-    sched.state.rules = RULES_NEWEST;
+    sched.state.rules = STATE_VERSION_NEWEST;
     sched.state.applied_idx = 7;
     orlop__inventory__init(&inventory);
     inventory.address = PRIVATE;

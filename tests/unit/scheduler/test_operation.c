@@ -29,6 +29,11 @@ void sched_die(const char *why) {
     abort();
 }
 
+int sched_propose_restore(struct sched *s, Orlop__EntryRestore *e, sched_cb cb, void *ctx,
+                          struct err *) {
+    return sched_propose_one(s, ORLOP__ENTRY__WHAT_RESTORE, e, cb, ctx);
+}
+
 int sched_propose_one(struct sched *s, Orlop__Entry__WhatCase what, void *body, sched_cb cb,
                       void *ctx) {
     (void) s, (void) what, (void) body, (void) ctx;
@@ -74,6 +79,7 @@ static int last_step(struct operation *op) {
 
 static int propose_step(struct operation *op) {
     seen.steps++;
+    if (seen.what == ORLOP__ENTRY__WHAT_RESTORE) return op_propose_restore(op, NULL, last_step);
     return op_propose(op, seen.what, NULL, last_step);
 }
 

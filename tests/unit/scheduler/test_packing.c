@@ -105,7 +105,7 @@ static void make(struct state *s, const struct workload *w) {
     char name[16], text[APP_SERVICES][LINE];
     const char *lines[APP_SERVICES];
     state_init(s);
-    s->rules = RULES_NEWEST;
+    s->rules = STATE_VERSION_NEWEST;
     for (size_t i = 0; i < NODES; i++) {
         Orlop__Inventory inv = ORLOP__INVENTORY__INIT;
         inv.cpu_millis = w->nodes[i].cpu;

@@ -15,7 +15,6 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "proto/model/state_version.h"
 #include "scheduler/plan/fit.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/state/place_policy.h"
@@ -57,7 +56,7 @@ static void add_nodes(struct state *s, uint32_t n) {
         if (chance(50)) labels[n_labels++] = "disk=ssd";
         inv.cpu_millis = 1000 * (1 + below(3));
         inv.memory_bytes = (uint64_t) (1 + below(3)) << 30;
-        inv.rules = chance(50) ? RULES_NEWEST : 0;
+        inv.rules = chance(50) ? STATE_VERSION_NEWEST : 0;
         inv.limits_disk = chance(50);
         if (chance(80)) made_gpus(&inv, below(4));
         if (chance(50)) labels[n_labels++] = "resource.licence=2";
@@ -341,7 +340,7 @@ static void run(void) {
     state_of_random = seed;
     state_init(&s);
     state_observe(&s, observe, NULL);
-    s.rules = RULES_NEWEST;
+    s.rules = STATE_VERSION_NEWEST;
     if (chance(50)) made_placing(&s, chance(60), chance(70) ? 0 : 50 + 50 * below(4));
     add_nodes(&s, 1 + below(chance(20) ? 60 : 9));
     add_services(&s, "one", &port);

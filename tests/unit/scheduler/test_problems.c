@@ -9,7 +9,6 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "proto/model/state_version.h"
 #include "scenario_int.h"
 #include "scheduler/api/problem_list.h"
 #include "scheduler/core/command_hint.h"
@@ -40,7 +39,7 @@ static int setup(void **state) {
     state_init(&sc.s);
     manifest_text_init(&sc.manifest);
     sc.s.inc = 1;
-    sc.s.rules = RULES_NEWEST;
+    sc.s.rules = STATE_VERSION_NEWEST;
     scenario__lines(&sc, "$ node n1 memory=1024");
     n1 = (struct agent){0};
     if (map_set(&agents.by_node, "n1", &n1) < 0) return -1;

@@ -47,7 +47,7 @@ static void test_volumes_count_without_their_app(void **state) {
                         "in use, including volume shop_data, which no app uses");
     f->state.rules = RULES_VOLUMES_LEFT - 1; /* a scheduler of before would let it */
     assert_int_equal(tenancy_up(f, &other).code, 0);
-    f->state.rules = RULES_NEWEST;
+    f->state.rules = STATE_VERSION_NEWEST;
     tenancy_shop_init(&s, "acme");
     assert_int_equal(tenancy_up(f, &other).code, 0); /* too many: but no more than there are */
     assert_int_equal(tenancy_up(f, &s).code, 0);

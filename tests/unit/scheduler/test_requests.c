@@ -301,26 +301,6 @@ static int copy_into_new(char *app) {
     return seen.code;
 }
 
-static void test_no_place_is_given_beside_an_older_scheduler(void **state) {
-    start(*state, 2);
-    for (uint32_t rules = RULES_FIRST; rules <= RULES_SERVING_STAYS; rules++) {
-        sched.state.rules = rules;
-        int r = copy_into_new("shop");
-        close_client();
-        assert_int_equal(r == -ENOTSUP, rules == RULES_FIRST);
-    }
-}
-
-static void test_no_pools_are_set_beside_an_older_scheduler(void **state) {
-    const Orlop__PoolsRequest q = ORLOP__POOLS_REQUEST__INIT; /* without an id */
-    start(*state, 2);
-    for (uint32_t rules = RULES_FIRST; rules <= RULES_SERVING_STAYS; rules++) {
-        sched.state.rules = rules;
-        api__set_address_pools(&sched, client, &q.base);
-        assert_int_equal(seen.code, rules == RULES_FIRST ? -ENOTSUP : -EINVAL);
-    }
-}
-
 static void test_tenants_leave_places_for_copies(void **state) {
     enum { MANY = 32 };
     char *const apps[] = {"acme@shop", "globex@shop", "shop"};
@@ -366,8 +346,6 @@ int main(void) {
         T(test_who_follows_logs_forgets_tasks_that_are_gone),
         T(test_a_container_that_has_moved_has_one_tail),
         T(test_an_event_does_not_measure_all_labels),
-        T(test_no_place_is_given_beside_an_older_scheduler),
-        T(test_no_pools_are_set_beside_an_older_scheduler),
         T(test_tenants_leave_places_for_copies),
         T(test_viewers_leave_memory_for_figures),
     };

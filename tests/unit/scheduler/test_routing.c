@@ -70,20 +70,6 @@ static void test_a_route_is_one_apps_and_a_tenant_has_its_hosts(void **state) {
     assert_int_equal(tenancy_set(f, t, false).code, -EINVAL);
 }
 
-static void test_older_schedulers_get_no_routes(void **state) {
-    struct fixture *f = *state;
-    Orlop__Route r = ORLOP__ROUTE__INIT, *list[] = {&r};
-    struct shop s;
-    tenancy_shop_init(&s, "");
-    s.web.routes = list;
-    s.web.n_routes = 1;
-    f->state.rules = RULES_ROUTES - 1;
-    assert_int_equal(routes_admit(&f->state, &s.app, NULL), -ENOTSUP);
-    r.of_labels = true;
-    assert_int_equal(routes_admit(&f->state, &s.app, NULL), 0);
-    assert_int_equal(s.web.n_routes, 0);
-}
-
 static int set_server(struct fixture *f, char *server, char *key) {
     Orlop__Routing wanted = ORLOP__ROUTING__INIT;
     Orlop__RouteSetRequest r = ORLOP__ROUTE_SET_REQUEST__INIT;
@@ -278,26 +264,16 @@ static void test_the_api_host_is_reserved_and_gets_a_certificate(void **state) {
                         "orlop.test");
 }
 
-static void test_older_schedulers_get_no_api_host(void **state) {
-    struct fixture *f = *state;
-    Orlop__Routing wanted;
-    const Orlop__RouteSetRequest r = publish_request(f, &wanted, "orlop.test");
-    f->state.rules = RULES_OWN_ROUTES - 1;
-    assert_int_equal(ingress_admit_settings(&f->state, &r, NULL), -ENOTSUP);
-}
-
 #define TEST(name) cmocka_unit_test_setup_teardown(name, tenancy_setup, tenancy_teardown)
 int main(void) {
     const struct CMUnitTest tests[] = {
         TEST(test_routes_replace_no_container),
         TEST(test_a_route_is_one_apps_and_a_tenant_has_its_hosts),
-        TEST(test_older_schedulers_get_no_routes),
         TEST(test_when_a_certificate_is_due),
         TEST(test_certificates_without_a_route_make_room),
         TEST(test_tenants_take_turns_with_the_acme_server),
         TEST(test_a_tenant_does_not_publish_the_proxies_ports),
         TEST(test_the_api_host_is_reserved_and_gets_a_certificate),
-        TEST(test_older_schedulers_get_no_api_host),
         TEST(test_no_secret_gets_to_the_proxies_unchecked),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

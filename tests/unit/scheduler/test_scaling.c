@@ -128,7 +128,7 @@ static void test_steps_within_a_quota(void **state) {
     struct fixture *f = *state;
     Orlop__Autoscale a = aims();
     struct shop s;
-    f->state.rules = RULES_NEWEST;
+    f->state.rules = STATE_VERSION_NEWEST;
     tenancy_shop_init(&s, "acme");
     s.web.autoscale = &a;
     s.web.resources = NULL;
@@ -163,7 +163,7 @@ static void test_runs_within_a_quota(void **state) {
     struct fixture *f = *state;
     Orlop__Schedule when = ORLOP__SCHEDULE__INIT;
     struct shop s;
-    f->state.rules = RULES_NEWEST;
+    f->state.rules = STATE_VERSION_NEWEST;
     tenancy_shop_init(&s, "acme");
     when.text = "* * * * *";
     when.overlap = ORLOP__SCHEDULE__OVERLAP__ALLOW;

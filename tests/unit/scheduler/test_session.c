@@ -5,7 +5,6 @@
 
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
-#include "proto/model/state_version.h"
 #include "scheduler/plan/place_node.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/session/hello.h"
@@ -36,6 +35,25 @@ static void test_who_is_not_known_gets_no_session_of_the_leader(void **state) {
     assert_int_equal(s.failed, -EKEYREVOKED);
     assert_int_equal(f.proposed[ORLOP__ENTRY__WHAT_NODE_REGISTER], 0);
     close_stream(&s);
+}
+
+static void test_an_older_release_gets_no_session(void **) {
+    const struct {
+        uint32_t node, cluster;
+        bool is_refused;
+    } cases[] = {{STATE_VERSION_PREVIOUS - 1, STATE_VERSION_PREVIOUS, true},
+                 {STATE_VERSION_PREVIOUS, STATE_VERSION_NEWEST, true},
+                 {STATE_VERSION_PREVIOUS, STATE_VERSION_PREVIOUS, false}};
+    f.sched.ready = true;
+    for (size_t i = 0; i < array_len(cases); i++) {
+        struct bus_stream s = {.conn.peer.uid = 0};
+        f.says.rules = cases[i].node;
+        f.sched.state.rules = cases[i].cluster;
+        hello(&s, "n1", NULL);
+        assert_int_equal(s.failed == -ENOTSUP, cases[i].is_refused);
+        assert_int_equal(f.proposed[ORLOP__ENTRY__WHAT_NODE_REGISTER], !cases[i].is_refused);
+        close_stream(&s);
+    }
 }
 
 static const Orlop__Members *one_member(void *ctx, struct arena *a) {
@@ -96,7 +114,7 @@ static void test_a_restore_is_over_when_all_have_been_here(void **state) {
     e.principal = &p;
     apply_one(ORLOP__ENTRY__WHAT_PRINCIPAL, &e);
     f.sched.state.inc = 3;
-    f.sched.state.rules = RULES_NEWEST;
+    f.sched.state.rules = STATE_VERSION_NEWEST;
     f.sched.state.restored = true;
     sync_node("n1");
     assert_true(f.sched.state.restored);
@@ -416,6 +434,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         TEST(test_who_is_not_known_gets_no_session_of_the_leader),
         TEST(test_a_full_cluster_accepts_only_its_own_nodes),
+        TEST(test_an_older_release_gets_no_session),
         TEST(test_a_follower_tells_who_the_schedulers_are),
         TEST(test_the_incarnation_is_raised_once_for_a_node),
         TEST(test_a_restore_is_over_when_all_have_been_here),

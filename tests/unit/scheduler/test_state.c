@@ -11,7 +11,6 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
-#include "proto/model/state_version.h"
 #include "proto/validate/check.h"
 #include "scheduler/features/images/state/images.h"
 #include "scheduler/features/images/state/tenant_tags.h"
@@ -289,7 +288,7 @@ static void test_a_new_login_is_no_new_revision(void **state) {
     app.n_logins = 1;
     write_app(&s, &r, 1);
     app.n_logins = 0;
-    s.rules = RULES_NEWEST;
+    s.rules = STATE_VERSION_NEWEST;
     write_with_login(&s, &r, "first", 2);
     write_with_login(&s, &r, "second", 3);
     const struct app *a = state_app(&s, "shop");
@@ -429,7 +428,7 @@ static void test_of_a_range_the_ports_of_the_cluster_are_left_out(void **state) 
     enum { SLOTS = 3 };
     static const struct {
         uint32_t rules, wanted[SLOTS];
-    } cases[] = {{RULES_FIRST, {7669, 7670, 7671}}, {RULES_OWN_PORTS, {7669, 7673, 7674}}};
+    } cases[] = {{1, {7669, 7670, 7671}}, {RULES_OWN_PORTS, {7669, 7673, 7674}}};
     uint8_t client[16] = {1};
     Orlop__RequestId id = ORLOP__REQUEST_ID__INIT;
     id.client = (ProtobufCBinaryData){sizeof client, client};

@@ -99,7 +99,7 @@ static void test_a_view_larger_than_nodes_take_is_refused(void **unused) {
 /* The tenants acme and globex, and so many nodes. Returns the first one, n0. */
 static struct node *make_cluster(int nodes) {
     char name[16];
-    state.rules = RULES_NEWEST;
+    state.rules = STATE_VERSION_NEWEST;
     make_tenant("acme");
     make_tenant("globex");
     for (int i = 0; i < nodes; i++) {

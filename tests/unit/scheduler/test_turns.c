@@ -132,7 +132,7 @@ static void test_container_names_are_found_without_a_scan(void **state) {
     char name[16], line[64];
     (void) state;
     state_init(s);
-    s->rules = RULES_NEWEST;
+    s->rules = STATE_VERSION_NEWEST;
     for (int i = 0; i < 200; i++) {
         snprintf(name, sizeof name, "c%d", i);
         snprintf(line, sizeof line, "service s container=%s", name);

@@ -59,20 +59,16 @@ static struct err admit(const struct fixture *f, Orlop__Tenant t) {
     return why;
 }
 
-static void test_creation_needs_kvm_and_current_nodes(void **state) {
+static void test_creation_needs_kvm(void **state) {
     struct fixture *f = *state;
     struct node *n = add_node(f);
     set_node(n, RULES_EGRESS, "");
     tenancy_expect(admit(f, untrusted()), -ENOTSUP, "QEMU is missing");
     set_node(n, RULES_EGRESS, "emulated");
     tenancy_expect(admit(f, untrusted()), -ENOTSUP, "not a security boundary");
-    set_node(n, RULES_EGRESS - 1, "kvm");
-    tenancy_expect(admit(f, untrusted()), -ENOTSUP, "upgrade or remove it");
     assert_int_equal(admit(f, tenancy_tenant("globex")).code, 0);
     set_node(n, RULES_EGRESS, "kvm");
     assert_int_equal(admit(f, untrusted()).code, 0);
-    f->state.rules = RULES_EGRESS - 1;
-    tenancy_expect(admit(f, untrusted()), -ENOTSUP, "not every scheduler");
 }
 
 static void test_an_update_cannot_remove_a_safeguard(void **state) {
@@ -138,23 +134,6 @@ static void test_services_are_placed_only_with_kvm(void **state) {
     assert_int_equal(rule_allows(n, web, NULL), -ENOSPC);
 }
 
-static void test_a_service_policy_avoids_older_releases(void **state) {
-    struct fixture *f = *state;
-    struct node *n = add_node(f);
-    struct shop s;
-    tenancy_shop_init(&s, "");
-    s.web.egress = "none";
-    f->state.rules = RULES_EGRESS - 1;
-    tenancy_expect(tenancy_up(f, &s), -ENOTSUP, "egress");
-    f->state.rules = RULES_EGRESS;
-    assert_int_equal(tenancy_up(f, &s).code, 0);
-    const struct spec_service *web = &state_app(&f->state, "shop")->spec->services[0];
-    set_node(n, RULES_EGRESS - 1, "");
-    assert_int_equal(rule_allows(n, web, NULL), -ENOSPC);
-    set_node(n, RULES_EGRESS, "");
-    assert_int_equal(rule_allows(n, web, NULL), 0);
-}
-
 static void test_a_restricted_container_is_not_changed_while_it_runs(void **state) {
     struct fixture *f = *state;
     struct shop s;
@@ -175,13 +154,12 @@ static void test_a_restricted_container_is_not_changed_while_it_runs(void **stat
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        T(test_creation_needs_kvm_and_current_nodes),
+        T(test_creation_needs_kvm),
         T(test_an_update_cannot_remove_a_safeguard),
         T(test_plain_containers_are_rejected),
         T(test_host_files_are_rejected),
         T(test_quotas_apply),
         T(test_services_are_placed_only_with_kvm),
-        T(test_a_service_policy_avoids_older_releases),
         T(test_a_restricted_container_is_not_changed_while_it_runs),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

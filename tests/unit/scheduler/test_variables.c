@@ -96,8 +96,6 @@ static void test_invalid_input(void **state) {
     tenancy_expect(set(f, "shop", variable("A", "\xE9")), -EINVAL, "UTF-8");
     tenancy_expect(set(f, "shop", variable("COMPOSE_FILE", "")), -EINVAL, "selects the project");
     tenancy_expect(set(f, "Shop", variable("A", "")), -EINVAL, "app's name");
-    f->state.rules = RULES_VARIABLES - 1;
-    tenancy_expect(set(f, "shop", variable("A", "")), -ENOTSUP, "upgraded");
 }
 
 static void test_limits_of_an_app(void **state) {
@@ -181,13 +179,11 @@ static void test_age_keys(void **state) {
     assert_true(source_age_keys(&f->state, "shop", &now));
     assert_string_equal(now.recipient, second.recipient);
     assert_null(strstr(now.identities, first.identities));
-    f->state.rules = RULES_SOPS_SETTINGS - 1;
-    tenancy_expect(change_key(f, "rotate"), -ENOTSUP, "upgraded");
 }
 
 static int setup(void **state) {
     const int r = tenancy_setup(state);
-    ((struct fixture *) *state)->state.rules = RULES_NEWEST;
+    ((struct fixture *) *state)->state.rules = STATE_VERSION_NEWEST;
     return r;
 }
 

@@ -9,7 +9,6 @@
 #include <errno.h>
 
 #include "proto/base/mem.h"
-#include "proto/model/state_version.h"
 #include "scheduler/features/webhooks/delivery.h"
 #include "scheduler/features/webhooks/state/webhooks.h"
 #include "scheduler/state/persist/state_codec.h"
@@ -22,7 +21,7 @@ static Orlop__StoredWebhook webhook(char *name) {
     return m;
 }
 
-static void test_they_are_few_from_rules_7_on_and_in_the_snapshot(void **state) {
+static void test_they_are_few_and_in_the_snapshot(void **state) {
     static struct state s, restored;
     char name[8] = "w0";
     Orlop__StoredWebhook m = webhook(name);
@@ -34,9 +33,6 @@ static void test_they_are_few_from_rules_7_on_and_in_the_snapshot(void **state) 
     state_init(&s);
     state_init(&restored);
     add.webhook = &m;
-    s.rules = RULES_WEBHOOKS - 1;
-    assert_int_equal(apply__webhook_add(&s, &add, &why), -ENOTSUP);
-    s.rules = RULES_WEBHOOKS;
     for (int i = 0; i <= WEBHOOKS_MAX; i++) {
         snprintf(name, sizeof name, "w%d", i);
         assert_int_equal(apply__webhook_add(&s, &add, &why), i < WEBHOOKS_MAX ? 0 : -ENOSPC);
@@ -204,7 +200,7 @@ static void test_critical_alerts_overtake_the_queue(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_they_are_few_from_rules_7_on_and_in_the_snapshot),
+        cmocka_unit_test(test_they_are_few_and_in_the_snapshot),
         cmocka_unit_test(test_filters_and_the_host),
         cmocka_unit_test(test_a_letter_is_json_and_signed),
         cmocka_unit_test(test_chat_messages_contain_no_markup),

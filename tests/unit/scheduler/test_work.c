@@ -12,7 +12,6 @@
 
 #include "proto/base/image_name.h"
 #include "proto/base/str.h"
-#include "proto/model/state_version.h"
 #include "proto/validate/check.h"
 #include "scheduler/api/describe.h"
 #include "scheduler/features/jobs/state/job_app.h"

@@ -9,7 +9,6 @@
 #include "coverage.h"
 #include "data_snapshots.h"
 #include "proto/model/restore_operand.h"
-#include "proto/model/state_version.h"
 #include "proto/model/zone.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/state/data/data_records.h"
@@ -83,7 +82,7 @@ int contents_select_app_data(struct choice *c, const struct state *s, const char
     auto_data_list struct data_list data = {0};
     const struct app *a = data_deployed_app(s, app);
     int r = a ? selection_make_for_backup(c, a, why) : selection_make_data_only(c, s, app, why);
-    if (r < 0 || s->rules < RULES_DATA_RECORDS) return r;
+    if (r < 0) return r;
     if (data_list(s, (struct data_filter){.app = app, .project_files = true}, &data) < 0)
         return err_set(why, -ENOMEM, "backup");
     /* Project files sort last. For an app without data, the cluster state is enough. */
@@ -248,7 +247,7 @@ static void drop_or_mark_removed_apps(struct contents *c) {
     for (size_t i = 0; i < m->n_apps; i++) {
         Orlop__BackupApp *app = m->apps[i];
         if (!data_deployed_app(c->state, app->status->app)) {
-            if (c->state->rules < RULES_DATA_RECORDS || !app_has_inventory_data(c, app)) continue;
+            if (!app_has_inventory_data(c, app)) continue;
             app->snap->data_only = true;
         }
         m->apps[kept++] = app;
@@ -289,14 +288,13 @@ static void flag_unresolved_data_loss(struct contents *c) {
 }
 
 void contents_finalize_catalog(struct contents *c) {
-    const bool has_records = c->state->rules >= RULES_DATA_RECORDS;
     const char **dropped = arena_alloc(c->arena, (c->data->n + 1) * sizeof *dropped);
     if (!dropped) return;
     /* Computed before the earlier copies are added to the catalog, which would hide what is missing. */
     for (size_t i = 0; i < c->data->n; i++)
         dropped[i] = contents_why_no_longer_saved(c->state, c->catalog, c->found, c->data->v[i]);
     for (size_t i = 0; i < c->catalog->n_apps; i++) carry_over_failed_app(c, c->catalog->apps[i]);
-    for (size_t i = 0; has_records && i < c->data->n; i++) {
+    for (size_t i = 0; i < c->data->n; i++) {
         const Orlop__DataEntry *e = c->data->v[i];
         if (dropped[i] || contents_catalog_lacks_entry(c->catalog, e))
             carry_over_and_report_missing(c, e, dropped[i]);
@@ -305,7 +303,7 @@ void contents_finalize_catalog(struct contents *c) {
     flag_unresolved_data_loss(c);
     drop_or_mark_removed_apps(c);
     summarize_catalog(c);
-    if (has_records) add_entry_records(c, dropped);
+    add_entry_records(c, dropped);
 }
 
 /* --- the last backup --- */

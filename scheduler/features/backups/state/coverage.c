@@ -5,7 +5,6 @@
 #include <stdarg.h>
 
 #include "proto/model/microvm.h"
-#include "proto/model/state_version.h"
 #include "scheduler/features/images/state/local_images.h"
 #include "scheduler/features/sandboxes/state/table.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
@@ -76,7 +75,7 @@ static void list_if_excluded(struct arena *a, const struct state *s, const Orlop
     char what[DATA_TEXT_MAX];
     if (state_preview(s, e->app)) return;
     const struct app *app = data_deployed_app(s, e->app);
-    const char *reason = !app && s->rules < RULES_DATA_RECORDS ? "no app uses it" : e->excluded;
+    const char *reason = e->excluded;
     if (!*reason || (app && !e->diverged && spec_find(app->spec, e->service))) return;
     PB_LIST_ADD(a, out, not_covered,
                 backup_printf(a, "%s on node %s: %s", data_describe(e, what), e->node, reason));

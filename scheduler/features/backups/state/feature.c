@@ -5,7 +5,6 @@
 #include "backups.h"
 #include "contents.h"
 #include "proto/base/mem.h"
-#include "proto/model/state_version.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/state/state_feature.h"
 
@@ -68,8 +67,6 @@ static int apply_backups_entry(struct state *s, const Orlop__Entry *e, struct bu
                                struct err *why) {
     (void) response;
     if (e->what_case != ORLOP__ENTRY__WHAT_BACKUP) return ENTRY_NOT_HANDLED;
-    if (s->rules < RULES_BACKUPS)
-        return err_say(why, -ENOTSUP, "backups need this version of Orlop on all schedulers");
     SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
     const Orlop__BackupChange *c = arena_unpack(&a, &orlop__backup_change__descriptor,
                                                 e->backup->change.data, e->backup->change.len);

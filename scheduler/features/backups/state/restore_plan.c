@@ -562,7 +562,7 @@ static int check_new_state(struct restore_plan *p, struct err *why) {
 static int check_cluster_accepts_restore(const struct restore_plan *p, struct err *why) {
     if (p->state->rules > p->present->rules)
         return err_say(why, -ENOTSUP,
-                       "the backup is from a newer version of Orlop; upgrade all schedulers first");
+                       "the backup is from a newer version of Orlop; upgrade all nodes first");
     if (!p->request->force && (map_len(&p->present->apps) || map_len(&p->present->homes)))
         return err_say(why, -EEXIST,
                        "this cluster has apps or volumes, which the restore would replace; use "

@@ -53,8 +53,6 @@ static int select_entries_to_remove(const struct state *s, const Orlop__DataRemo
     char owner[TENANT_FULL_MAX];
     struct err refusal = {0};
     size_t n = 0;
-    if (s->rules < RULES_DATA_RECORDS)
-        return err_say(why, -ENOTSUP, "this needs the same version of Orlop on all schedulers");
     if (data_list(s,
                   (struct data_filter){.app = tenant_full(r->tenant, "", owner),
                                        .node = r->node,

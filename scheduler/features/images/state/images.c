@@ -6,7 +6,6 @@
 #include "proto/base/image_name.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "proto/model/state_version.h"
 #include "proto/model/tenant_image.h"
 #include "proto/validate/check.h"
 #include "scheduler/state/rows.h"

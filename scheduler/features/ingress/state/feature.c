@@ -68,7 +68,6 @@ const struct state_feature ingress_state = {
     .load = ingress_load_state,
     .fini = ingress_fini,
     .clamp_times = ingress_clamp_times,
-    .admit_app = routes_admit,
     .prepare_revision = prepare_routes,
     .reserves_port = is_proxy_port,
     .tenant_changing = resend_routes,

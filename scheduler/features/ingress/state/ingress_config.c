@@ -10,7 +10,6 @@
 #include "proto/base/mem.h"
 #include "proto/identity/route_cert.h"
 #include "proto/ipc/acme.h"
-#include "proto/model/state_version.h"
 #include "proto/validate/route_options.h"
 #include "routes.h"
 #include "scheduler/state/changes.h"
@@ -78,9 +77,6 @@ static int check_settings(const Orlop__StoredRouting *m, struct err *why) {
 
 static int check_requested_settings(const struct state *s, const Orlop__StoredRouting *m,
                                     struct err *why) {
-    if (s->rules < RULES_ROUTES)
-        return err_say(why, -ENOTSUP,
-                       "some schedulers do not support routes: upgrade them all first");
     int e = check_settings(m, why);
     for (size_t i = 0; !e && i < m->routing->n_nodes; i++) {
         const char *node = m->routing->nodes[i];
@@ -98,14 +94,6 @@ int ingress_admit_settings(const struct state *s, const Orlop__RouteSetRequest *
     const Orlop__StoredRouting m = acme_settings_merge(ingress_settings(s), r);
     if (r->wanted) pb_forget_unknown(&r->wanted->base);
     int e = check_requested_settings(s, &m, why);
-    if (!e && s->rules < RULES_ACME && (m.routing->acme_dns || m.eab_key.len))
-        e = err_say(why, -ENOTSUP,
-                    "some schedulers do not support DNS challenges and external account binding: "
-                    "upgrade them all first");
-    if (!e && s->rules < RULES_ROUTE_OPTIONS &&
-        (m.routing->n_trusted_proxies || m.routing->n_proxy_protocol))
-        e = err_say(why, -ENOTSUP,
-                    "some schedulers do not support upstream proxies: upgrade them all first");
     if (!e) e = own_hosts_admit(s, m.routing, why);
     if (e < 0 || !*m.routing->acme_root) return e;
     e = route_cert_check_root(m.routing->acme_root, why);

@@ -5,7 +5,6 @@
 
 #include "acme_settings.h"
 #include "proto/base/str.h"
-#include "proto/model/setting_versions.h"
 #include "proto/validate/route.h"
 #include "scheduler/state/identity/members.h"
 #include "scheduler/state/release_claims.h"
@@ -74,21 +73,17 @@ int own_hosts_check_unused(const struct state *s, const Orlop__Routing *r, struc
 
 int own_hosts_admit(const struct state *s, const Orlop__Routing *r, struct err *why) {
     if (!own_hosts_exist(r)) return 0;
-    int e = gated_check_schedulers(GATED_OWN_ROUTES, s->rules, why);
-    if (!e && !*r->acme_server)
+    int e = 0;
+    if (!*r->acme_server)
         e = err_say(why, -EINVAL, OPTIONS " need an ACME server for their certificates");
     if (!e && *r->sandbox_hosts && !acme_settings_can_order(r, r->sandbox_hosts))
         e = err_say(why, -EINVAL,
                     "the wildcard certificate of --sandbox-domain needs --dns for that "
                     "domain; see `orlop help routes`");
 
-    /* An older proxy would pass the requests, with their tokens, to a wildcard route. */
     bool is_served = !r->n_nodes;
-    for (size_t i = 0; !e && i < r->n_nodes; i++) {
-        const struct node *n = state_node(s, r->nodes[i]);
-        if (n) e = gated_check_node(GATED_OWN_ROUTES, n->name, n->inventory->rules, why);
+    for (size_t i = 0; !e && i < r->n_nodes; i++)
         is_served |= own_hosts_are_served_on(s, r->nodes[i]);
-    }
     if (!e && !is_served)
         e = err_say(why, -EINVAL,
                     OPTIONS " need a proxy on a scheduler's node; add one with "

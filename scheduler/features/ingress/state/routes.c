@@ -3,8 +3,6 @@
 
 #include <errno.h>
 
-#include "proto/model/setting_versions.h"
-#include "proto/model/state_version.h"
 #include "proto/validate/route.h"
 #include "proto/validate/route_options.h"
 #include "scheduler/features/tenants/state/tenants.h"
@@ -23,15 +21,6 @@ bool routes_tenant_may_use_host(const struct state *s, const char *tenant, const
     for (size_t i = 0; t && i < t->n_hosts; i++)
         if (route_matches_pattern(host, t->hosts[i])) return true;
     return !*tenant;
-}
-
-bool routes_host_has_extended_route(const Orlop__App *app, const char *host) {
-    for (size_t i = 0; i < app->n_services; i++)
-        for (size_t k = 0; k < app->services[i]->n_routes; k++) {
-            const Orlop__Route *r = app->services[i]->routes[k];
-            if (route_uses_extended_features(r) && str_eq(r->host, host)) return true;
-        }
-    return false;
 }
 
 int routes_pem_from_secrets(const struct spec *p, const Orlop__Route *r, struct arena *a,
@@ -97,21 +86,6 @@ void routes_mark_services_changed(struct state *s, const char *host) {
 }
 
 /* --- a new revision -------------------------------------------------------------------------- */
-
-int routes_admit(const struct state *s, const Orlop__App *app, struct err *why) {
-    static char nothing[] = "";
-    for (size_t i = 0; s->rules < RULES_ROUTES && i < app->n_services; i++) {
-        Orlop__Service *d = app->services[i];
-        if (d->n_routes && !d->routes[0]->of_labels)
-            return gated_check_schedulers(GATED_ROUTES, s->rules, why);
-        d->n_routes = 0;
-        d->unread_labels = nothing;
-    }
-    int e = 0;
-    for (size_t i = 0; !e && i < app->n_services; i++)
-        e = route_downgrade_for_state_version(app->services[i], s->rules, why);
-    return e;
-}
 
 struct claims {
     const struct state *s;

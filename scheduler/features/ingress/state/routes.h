@@ -6,8 +6,6 @@
 
 #include "scheduler/state/state.h"
 
-/* Admission. Drops routes derived from labels while older schedulers would treat them as part of the task spec. */
-must_use int routes_admit(const struct state *s, const Orlop__App *app, struct err *why);
 /* Checks the routes of the unsealed P, the next revision of A (may be NULL). An invalid route from labels is not an
  * error: the service loses those routes and records why. ASKED: at admission. */
 must_use int routes_claim_for_revision(const struct state *s, const struct app *a, struct spec *p,
@@ -17,9 +15,6 @@ must_use int routes_claim_for_revision(const struct state *s, const struct app *
 const struct spec_service *routes_active_definition(const struct service *svc);
 /* Whether TENANT may use HOST. The permission can be withdrawn after a route was created. */
 bool routes_tenant_may_use_host(const struct state *s, const char *tenant, const char *host);
-/* Whether proxies older than RULES_ROUTE_OPTIONS must serve none of APP's routes for HOST. If they skipped only a
- * protected /admin, its requests would reach the app through /. */
-bool routes_host_has_extended_route(const Orlop__App *app, const char *host);
 /* R's user-supplied certificate and key, allocated in A; empty if none. -ENOENT, -EINVAL (too large), -ENOMEM. */
 must_use int routes_pem_from_secrets(const struct spec *p, const Orlop__Route *r, struct arena *a,
                                      ProtobufCBinaryData *ret, struct err *why);

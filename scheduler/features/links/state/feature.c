@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Stores the blocked links in the replicated state. state/reach.h reads them. */
 #include "proto/base/mem.h"
-#include "proto/model/state_version.h"
 #include "scheduler/state/changes.h"
 #include "scheduler/state/reach.h"
 #include "scheduler/state/state_feature.h"
@@ -37,8 +36,6 @@ static int apply_links(struct state *s, const Orlop__Entry *e, struct buf *respo
                        struct err *why) {
     (void) response;
     if (e->what_case != ORLOP__ENTRY__WHAT_BLOCKED_LINKS) return ENTRY_NOT_HANDLED;
-    if (s->rules < RULES_BLOCKED_LINKS)
-        return err_say(why, -ENOTSUP, "not every scheduler supports blocked links yet");
     int r = set_links(s, e->blocked_links, why);
     if (!r) resend_endpoints(s);
     return r;

@@ -7,7 +7,6 @@
 #include "inherited.h"
 #include "leftover.h"
 #include "proto/model/preview.h"
-#include "proto/model/setting_versions.h"
 #include "proto/validate/check.h"
 #include "proto/validate/route.h"
 #include "scheduler/features/ingress/state/routes.h"
@@ -124,14 +123,12 @@ static int check_values(const Orlop__PreviewSettings *m, struct err *why) {
 int previews_check_settings(const struct state *s, const Orlop__PreviewConfigureRequest *r,
                             struct err *why) {
     const bool is_enabled = state_preview_settings(s, r->app) != NULL;
-    int e = gated_check_schedulers(GATED_PREVIEWS, s->rules, why);
-    if (e < 0) return e;
     if (!r->settings)
         return is_enabled ? 0 : err_say(why, -ENOENT, "previews of %.64s are not enabled", r->app);
 
     if (!is_enabled && map_len(&s->preview_settings) >= PREVIEWS_MAX)
         return err_say(why, -ENOSPC, "at most %d apps can have previews", PREVIEWS_MAX);
-    e = check_original(s, r->app, why);
+    const int e = check_original(s, r->app, why);
     return e < 0 ? e : check_values(r->settings, why);
 }
 
@@ -208,8 +205,7 @@ static int check_update(const Orlop__Preview *m, const Orlop__PreviewRequest *r,
 
 int previews_check_open(const struct state *s, const Orlop__PreviewRequest *r, struct err *why) {
     char app[TENANT_FULL_MAX];
-    int e = gated_check_schedulers(GATED_PREVIEWS, s->rules, why);
-    if (!e) e = check_original(s, r->app, why);
+    int e = check_original(s, r->app, why);
     if (!e) e = check_name(r, why);
     if (!e) e = check_ttl(r->ttl_ms, why);
     if (e < 0) return e;

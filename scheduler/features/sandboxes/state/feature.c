@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Applies SandboxChange, and stores the tables. The new row decides what becomes of the objects that the old one owned. */
 #include "guard.h"
-#include "proto/model/state_version.h"
 #include "quota.h"
 #include "scheduler/features/snapshots/state/apply_snap.h"
 #include "scheduler/state/apply/apply_internal.h"
@@ -199,8 +198,6 @@ static int apply_change(struct state *s, const Orlop__Entry *e, struct buf *resp
     (void) response;
     if (e->what_case != ORLOP__ENTRY__WHAT_SANDBOX) return ENTRY_NOT_HANDLED;
     const Orlop__SandboxChange *c = e->sandbox;
-    if (s->rules < RULES_SANDBOXES)
-        return err_say(why, -ENOTSUP, "not every scheduler supports sandboxes yet");
     if (c->network) return apply__network_create(s, c->network, why);
     if (c->sandbox) return change_sandbox(s, c, why);
     return c->template_ ? change_template(s, c, why) : err_say(why, -EINVAL, "the change is empty");

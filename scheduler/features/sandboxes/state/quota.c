@@ -5,7 +5,6 @@
 
 #include "index.h"
 #include "proto/base/str.h"
-#include "proto/model/state_version.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/rows.h"
 #include "scheduler/state/shares.h"
@@ -16,7 +15,7 @@ enum { BYTES_PER_SANDBOX = 2 << 10, BYTES_MIN = 16 << 20 };
 struct kind {
     const char *what, *option;
     size_t most, default_quota;
-    size_t most_before; /* RULES_SANDBOX_RECIPES */
+    size_t most_before; /* in state version 9 */
 };
 
 static const struct kind sandboxes = {"sandboxes, including paused ones", "--sandboxes",

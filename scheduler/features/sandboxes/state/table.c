@@ -4,7 +4,6 @@
 #include <errno.h>
 
 #include "proto/base/str.h"
-#include "proto/model/state_version.h"
 #include "scheduler/features/snapshots/state/info.h"
 #include "scheduler/features/snapshots/state/snaps.h"
 #include "scheduler/state/placement/rules_place.h"
@@ -192,15 +191,13 @@ char *sandbox_saved_files(const Orlop__Sandbox *m) {
 
 bool sandbox_tenant_keeps_files(const struct state *s, const char *tenant) {
     const Orlop__Tenant *t = state_tenant(s, tenant);
-    return s->rules >= RULES_SANDBOX_RECIPES && (!t || t->keep_sandboxes);
+    return !t || t->keep_sandboxes;
 }
 
 bool sandbox_snapshot_is_kept(const struct state *s, const Orlop__Snap *m) {
     const Orlop__Sandbox *sandbox = owner_in(&s->sandboxes, m->name);
     const Orlop__SandboxTemplate *t = sandbox_template_of_snapshot(s, m->name);
-    if (t)
-        return s->rules >= RULES_SANDBOX_RECIPES && str_eq(t->snapshot, m->name) && !t->capturing &&
-               !t->expires_unix_ms;
+    if (t) return str_eq(t->snapshot, m->name) && !t->capturing && !t->expires_unix_ms;
     return sandbox && str_eq(sandbox_saved_files(sandbox), m->name) &&
            sandbox_tenant_keeps_files(s, sandbox->tenant);
 }

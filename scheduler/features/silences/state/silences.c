@@ -5,7 +5,6 @@
 #include <stdio.h>
 
 #include "proto/base/mem.h"
-#include "proto/model/state_version.h"
 #include "scheduler/state/rows.h"
 #include "scheduler/state/state_feature.h"
 
@@ -28,8 +27,6 @@ int64_t silences_until_ms(const struct state *s, struct silence_subject of, int6
 
 static int check_add(const struct state *s, const Orlop__SilenceAddRequest *r, struct err *why) {
     const Orlop__Silence *m = r->silence;
-    if (s->rules < RULES_SILENCES)
-        return err_say(why, -ENOTSUP, "silences need all schedulers to be upgraded");
     if (!m || (!*m->code && !*m->app && !*m->node))
         return err_say(why, -EINVAL, "a silence needs a code, an app or a node; '*' is every code");
     if (r->duration_ms <= 0 || r->duration_ms > (int64_t) SILENCE_DAYS_MAX * 24 * 3600 * 1000)
@@ -91,8 +88,6 @@ static int apply_entry(struct state *s, const Orlop__Entry *e, struct buf *respo
 static int admit_write(const struct state *s, Orlop__Entry__WhatCase what, const void *request,
                        struct err *why) {
     const Orlop__SilenceAddRequest *add = request;
-    if (what == ORLOP__ENTRY__WHAT_SILENCE_REMOVE && s->rules < RULES_SILENCES)
-        return err_say(why, -ENOENT, "there are no silences");
     if (what != ORLOP__ENTRY__WHAT_SILENCE_ADD) return 0;
     if (add->silence) pb_forget_unknown(&add->silence->base);
     return check_add(s, add, why);

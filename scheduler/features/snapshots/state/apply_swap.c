@@ -15,7 +15,6 @@
 #include "data_only.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "proto/model/state_version.h"
 #include "rollback_keep.h"
 #include "scheduler/features/tenants/state/quota.h"
 #include "scheduler/state/apps/leftovers.h"
@@ -320,9 +319,9 @@ int apply__may_follow_swap(const struct state *s, const Orlop__Swap *w, const Or
     return err_say(
         why, -EBUSY,
         "the last %s of app %s did not start successfully, and the previous data is still kept: "
-        "`orlop %s` restores it with --undo%s, or deletes it with --accept",
-        snaps_swap_kind_name(w), tenant_bare(w->app), swaps_cli_command_name(s),
-        s->rules >= RULES_KEEP_REPLACED ? ", discarding all writes since" : "");
+        "`orlop restore` restores it with --undo, discarding all writes since, or deletes it with "
+        "--accept",
+        snaps_swap_kind_name(w), tenant_bare(w->app));
 }
 
 /* Rejects a tenant's volume that is in another swap, or was created after this one was planned. */
@@ -393,10 +392,7 @@ int apply__swap_begin(struct state *s, const Orlop__SwapBeginRequest *r, struct 
     const Orlop__Swap *w = snaps_find_app_swap(s, r->swap->app);
     Orlop__Swap next = r->undo ? *w : *r->swap;
     next.user = user;
-    if (r->undo)
-        return abort_swap(s, next,
-                          s->rules >= RULES_KEEP_REPLACED ? "by `orlop restore --undo`"
-                                                          : "by `orlop app rollback --undo`");
+    if (r->undo) return abort_swap(s, next, "by `orlop restore --undo`");
     if (w && !snaps_swap_is_over(w)) e = accept_swap(s, w);
     if (e < 0 || r->accept) return e;
     prune_finished_swaps(s);

@@ -4,7 +4,6 @@
 #include <errno.h>
 
 #include "pb_list.h"
-#include "proto/model/state_version.h"
 #include "scheduler/state/data/locality.h"
 
 bool binds_mounts_at_or_below(const Orlop__Service *def, const char *path) {
@@ -22,11 +21,6 @@ bool binds_can_access_path(const Orlop__Service *def, const char *path) {
     return binds_mounts_at_or_below(def, path);
 }
 
-bool binds_can_restore_missing(const struct node *n) {
-    return n && n->up && n->state->rules >= RULES_RESTORE_MISSING &&
-           n->inventory->rules >= RULES_RESTORE_MISSING;
-}
-
 const Orlop__SnapPart *binds_find_part(const Orlop__Snap *snap, const char *path) {
     for (size_t i = 0; i < snap->n_parts; i++)
         if (subpath_of(path, snap->parts[i]->place->path)) return snap->parts[i];
@@ -42,15 +36,6 @@ int binds_check_unshared(const struct node *n, const char *app, const char *path
                            tenant_bare(t->service->app->name), path);
     }
     return 0;
-}
-
-int binds_check_version_support(const struct node *n, struct err *why) {
-    if (n->state->rules >= RULES_PARTIAL_RESTORE && n->inventory->rules >= RULES_PARTIAL_RESTORE)
-        return 0;
-    return err_say(why, -ENOTSUP,
-                   "to save or restore a bind mount or a single path, upgrade all schedulers and "
-                   "node %s",
-                   n->name);
 }
 
 void binds_plan_service_node(struct arena *a, Orlop__Swap *w, const char *service,

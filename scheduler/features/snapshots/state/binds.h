@@ -15,16 +15,12 @@ static inline bool snap_is_bind(const Orlop__SnapPlace *p) {
 bool binds_mounts_at_or_below(const Orlop__Service *def, const char *path);
 /* The same, or DEF can write to PATH through a directory above it. */
 bool binds_can_access_path(const Orlop__Service *def, const char *path);
-/* N is up, and it and the schedulers support SwapFill.if_missing and CapturePlace.max_bytes. */
-bool binds_can_restore_missing(const struct node *n);
 /* The first part of SNAP that has the host path PATH, or NULL. */
 const Orlop__SnapPart *binds_find_part(const Orlop__Snap *snap, const char *path);
 
 /* -EBUSY if a container on N that does not belong to APP uses PATH. */
 must_use int binds_check_unshared(const struct node *n, const char *app, const char *path,
                                   struct err *why);
-/* -ENOTSUP if N or a scheduler is too old for bind mounts and single paths in snapshots. */
-must_use int binds_check_version_support(const struct node *n, struct err *why);
 
 /* Plans that SERVICE finds its bind mounts on N after the swap W. Allocates in A. */
 void binds_plan_service_node(struct arena *a, Orlop__Swap *w, const char *service,

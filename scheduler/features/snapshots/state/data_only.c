@@ -7,7 +7,6 @@
 #include "info.h"
 #include "pb_list.h"
 #include "proto/model/restore_operand.h"
-#include "proto/model/state_version.h"
 #include "rollback_internal.h"
 #include "scheduler/state/data/data_apps.h"
 #include "scheduler/state/data/data_inventory.h"
@@ -49,8 +48,8 @@ int data_only_plan_project_files(struct rollback *b) {
         const Orlop__SnapPart *p = b->snap->parts[i];
         const struct node *n = state_node(b->s, p->node);
         if (!p->place->project_file ||
-            (!b->snap->data_only && is_mounted_by_any(b->spec->app, p->place->path)) ||
-            !binds_can_restore_missing(n) || !snap_live_node_with_part(b->s, p, NULL))
+            (!b->snap->data_only && is_mounted_by_any(b->spec->app, p->place->path)) || !n ||
+            !n->up || !snap_live_node_with_part(b->s, p, NULL))
             continue;
         Orlop__SwapFill *f = rollback__add_part_restore(b, p->place, n, p);
         if (!f) return -ENOMEM;
@@ -75,8 +74,6 @@ static int plan_unmounted_restore(struct rollback *b, const struct data_list *pr
     }
     int r = binds_check_unshared(n, b->snap->app, p->place->path, why);
     if (r < 0) return r;
-    if (!binds_can_restore_missing(n))
-        return err_say(why, -ENOTSUP, "upgrade node %s first", n->name);
     Orlop__SwapFill *f = rollback__add_part_restore(b, p->place, n, p);
     if (!f) return -ENOMEM;
     f->overwrite = b->options->binds == ROLLBACK_BINDS_OVERWRITE;

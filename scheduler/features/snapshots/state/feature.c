@@ -112,10 +112,7 @@ static int check_tenant_has_no_snapshots(const struct state *s, const char *tena
             return state_tenant_in_use(why, tenant, "snapshots", "snapshot rm", m->name);
     for (size_t i = 0; (w = snaps_next_swap(s, &i));)
         if (str_eq(tenant_of(w->app).name, tenant) && !snaps_swap_is_over(w))
-            return state_tenant_in_use(why, tenant, "a rollback",
-                                       s->rules >= RULES_KEEP_REPLACED ? "restore --accept"
-                                                                       : "app rollback --accept",
-                                       w->app);
+            return state_tenant_in_use(why, tenant, "a rollback", "restore --accept", w->app);
     return 0;
 }
 

@@ -183,9 +183,7 @@ static int plan_bind_move(struct moving *m, const Orlop__Mount *mount, const str
         return err_say(why, -EHOSTDOWN,
                        "node %s is down, and has host path %.100s; start the node first",
                        from->name, mount->source);
-    int r = binds_check_version_support(from, why);
-    if (!r) r = binds_check_version_support(m->to, why);
-    if (!r && !mount->read_only) r = binds_check_unshared(from, m->app->name, mount->source, why);
+    int r = mount->read_only ? 0 : binds_check_unshared(from, m->app->name, mount->source, why);
     if (!r) r = include_services_sharing_bind(m, mount);
     if (r < 0) return r;
     for (size_t i = 0; i < m->swap->n_fills; i++)

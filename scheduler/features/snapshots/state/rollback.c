@@ -59,8 +59,7 @@ int rollback__fail_part_unavailable(const struct rollback *b, const Orlop__SnapP
     char name[TENANT_FULL_MAX];
     bool is_lost = true;
     for (size_t i = 0; i < p->n_nodes; i++) is_lost &= snaps_is_former_disk(p->nodes[i]);
-    if (b->s->rules >= RULES_ONLY_COPY && b->snap->n_copies &&
-        !snap_live_node_with_part(b->s, p, NULL))
+    if (b->snap->n_copies && !snap_live_node_with_part(b->s, p, NULL))
         return err_say(
             why, -EHOSTDOWN,
             "no running node has %.60s of this snapshot; download its copy from %.40s, and run "
@@ -108,9 +107,6 @@ static const struct task *find_volume_user_of_other_app(const struct rollback *b
 static int check_other_apps_allow_restore(struct rollback *b, const char *name, struct err *why) {
     const struct app *other = volname_user(b->s, name, b->app);
     if (!other) return 0;
-    if (b->s->rules < RULES_SHARED_BACKUPS)
-        return err_say(why, -EBUSY, "app %s now uses volume %s", tenant_bare(other->name),
-                       tenant_bare(name));
     const struct task *t = find_volume_user_of_other_app(b, name);
     if (t)
         return err_say(why, -EBUSY, "app %s now uses volume %s; run `orlop -p %s stop` first",
@@ -309,31 +305,16 @@ static int plan_keep_files_for_undo(struct rollback *b, const struct task *t,
     return 0;
 }
 
-/* An older agent ignores SwapFill.root and keeps the newest writable layer, even that of a stopped canary. */
-static int check_agent_can_keep_old_layer(const struct task *t, struct err *why) {
-    if (t->node->inventory->rules >= RULES_SWAP_ROOT) return 0;
-    for (const struct task *newer = t->newer; newer; newer = newer->newer)
-        if (newer->node == t->node && !rule_forgotten(newer) &&
-            !str_eq(task_root(newer), task_root(t)))
-            return err_say(why, -ENOTSUP,
-                           "%s has an unfinished or failed update, so an undo would lose its "
-                           "container's files on node %s: upgrade Orlop on that node first",
-                           t->service->name, t->node->name);
-    return 0;
-}
-
 /* An undo returns to the accepted release, so it needs the files of that release's replica. The replica restarts on
  * one node, and its anonymous volumes decide which. */
-static int plan_keep_replica_for_undo(struct rollback *b, const struct task *newest,
-                                      struct err *why) {
+static int plan_keep_replica_for_undo(struct rollback *b, const struct task *newest) {
     const struct service *svc = newest->service;
     const struct spec_service *def = spec_find(release_accepted_spec_of(svc), svc->name);
     struct saved_replica replica =
         selection_tasks_with_replica_data(newest, def ? def : newest->def);
     if (!replica.root || replica.root->node != replica.anonymous->node)
         replica.root = replica.anonymous;
-    int r = check_agent_can_keep_old_layer(replica.root, why);
-    if (!r) r = plan_keep_files_for_undo(b, replica.root, ORLOP__SNAP_PLACE__KIND__ROOT);
+    const int r = plan_keep_files_for_undo(b, replica.root, ORLOP__SNAP_PLACE__KIND__ROOT);
     return r < 0
                ? r
                : plan_keep_files_for_undo(b, replica.anonymous, ORLOP__SNAP_PLACE__KIND__ANONYMOUS);
@@ -381,9 +362,8 @@ static int check_can_restart(const struct rollback *b, const struct service *svc
         if (!rule_lives(t) || !t->node || !t->node->up ||
             t->node->mode == ORLOP__NODE_MODE__NODE_ACTIVE || spec_is_global(t->def))
             continue;
-        if (data_required_node(b->s, svc, t->spec, t->def, t->slot, what)
-                ? b->s->rules >= RULES_RESTORE_CORDONED
-                : has_accepting_node(b->s, t->def))
+        if (data_required_node(b->s, svc, t->spec, t->def, t->slot, what) ||
+            has_accepting_node(b->s, t->def))
             continue;
         return err_say(why, -EBUSY,
                        "%s could not start again, because node %s accepts no new containers: run "
@@ -412,7 +392,7 @@ static int plan_service_stop(struct rollback *b, const struct service *svc, stru
          !r && service_is_fully_restored(b, svc->name) && slot <= rule_replicas(svc); slot++) {
         const struct task *t = swaps_placed_task(svc, slot);
         if (!t || !t->node->up || !restores_replica(b->snap, t)) continue;
-        r = plan_keep_replica_for_undo(b, t, why);
+        r = plan_keep_replica_for_undo(b, t);
         if (!r && b->swap->n_fills >
                       SNAPS_FILLS_MAX) /* fail early: plan_keep_files_for_undo is quadratic */
             r = err_say(why, -E2BIG,

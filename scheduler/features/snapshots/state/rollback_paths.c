@@ -7,7 +7,6 @@
 #include "info.h"
 #include "proto/base/mem.h"
 #include "proto/model/restore_operand.h"
-#include "proto/model/state_version.h"
 #include "rollback_internal.h"
 #include "scheduler/state/data/data_records.h"
 #include "scheduler/state/data/locality.h"
@@ -76,8 +75,7 @@ static int plan_host_path_restore(struct rollback *b, const Orlop__SnapPart *p, 
                                   const struct node *n, struct err *why) {
     if (!n || !n->up || !snap_live_node_with_part(b->s, p, NULL))
         return rollback__fail_part_unavailable(b, p, why);
-    int r = binds_check_version_support(n, why);
-    if (!r) r = binds_check_unshared(n, b->snap->app, path, why);
+    const int r = binds_check_unshared(n, b->snap->app, path, why);
     if (r < 0) return r;
     Orlop__SwapFill *f = rollback__add_part_restore(b, p->place, n, p);
     if (!f || !(f->subpath = arena_strdup(b->arena, subpath_of(path, p->place->path))))
@@ -187,8 +185,7 @@ static int plan_restore_if_missing(struct rollback *b, const Orlop__SnapPart *p,
     if (!n && !per_node && last && last->up) n = last;
     const bool relocates = !n && !per_node && mounting_services_may_relocate(b, path);
     if (relocates) n = holder;
-    if (!holder || !n || !binds_can_restore_missing(n) ||
-        (is_data && is_mounted_by_other_containers(b, path, n)))
+    if (!holder || !n || !n->up || (is_data && is_mounted_by_other_containers(b, path, n)))
         return 0;
     Orlop__SwapFill *f = rollback__add_part_restore(b, p->place, n, p);
     if (!f || !(f->subpath = arena_strdup(b->arena, subpath_of(path, p->place->path))))
@@ -257,8 +254,8 @@ static int plan_volume_path_restore(struct rollback *b, const Orlop__SnapPart *p
             why, -ENOTSUP,
             "a micro-VM's volume is one disk image: start a copy with `orlop clone`, and "
             "fetch the path with `orlop cp`");
-    if (!(f->subpath = arena_strdup(b->arena, subpath))) return -ENOMEM;
-    return binds_check_version_support(state_node(b->s, f->node), why);
+    f->subpath = arena_strdup(b->arena, subpath);
+    return f->subpath ? 0 : -ENOMEM;
 }
 
 static int plan_bind_path_restore(struct rollback *b, const Orlop__SnapPart *p, const char *path,
@@ -296,7 +293,7 @@ int rollback__plan_path_restore(struct rollback *b, struct err *why) {
         return err_say(why, -EINVAL, "--path needs exactly one service or volume");
     if (b->by_volume) return plan_restore_by_volume(b, why);
     const struct spec_service *def = spec_find(b->spec, b->options->services[0]);
-    if (b->app ? !spec_find(b->app->spec, def->def->name) : b->s->rules < RULES_DATA_RECORDS)
+    if (b->app && !spec_find(b->app->spec, def->def->name))
         return err_say(why, -ENOENT, "%s is not deployed; restore it without --path",
                        def->def->name);
     const Orlop__Mount *m = subset_innermost_mount(def->def, path);

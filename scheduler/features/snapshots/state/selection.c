@@ -9,14 +9,12 @@
 #include "data_only.h"
 #include "pb_list.h"
 #include "proto/model/microvm.h"
-#include "proto/model/state_version.h"
 #include "scheduler/features/snapshots/state/swaps.h"
 #include "scheduler/state/apps/leftovers.h"
 #include "scheduler/state/apps/names.h"
 #include "scheduler/state/data/data_inventory.h"
 #include "scheduler/state/data/data_mounts.h"
 #include "scheduler/state/data/volname.h"
-#include "scheduler/state/release/legacy.h"
 #include "scheduler/state/release/release.h"
 #include "scheduler/state/rules.h"
 
@@ -95,8 +93,8 @@ static int add_volume_target(struct choice *c, const struct node *n, const char 
 static int add_shared_volume(struct choice *c, const struct node *n, const char *name,
                              struct err *why);
 
-static bool saves_shared_volumes(const struct choice *c, const struct state *s) {
-    return c->flags & SELECT_BACKUP && !c->snap.data_only && s->rules >= RULES_SHARED_BACKUPS;
+static bool saves_shared_volumes(const struct choice *c) {
+    return c->flags & SELECT_BACKUP && !c->snap.data_only;
 }
 
 static int add_volume(struct choice *c, const struct data_mount *d, const struct node *n,
@@ -106,7 +104,7 @@ static int add_volume(struct choice *c, const struct data_mount *d, const struct
     if (omission == DATA_STORED_ELSEWHERE)
         selection_note_omission(c, "volume %s, which driver_opts stores elsewhere",
                                 tenant_bare(d->name));
-    if (omission == DATA_SHARED && n && saves_shared_volumes(c, n->state))
+    if (omission == DATA_SHARED && n && saves_shared_volumes(c))
         return add_shared_volume(c, n, d->name, why);
     if (omission == DATA_SHARED && n)
         selection_note_omission(c, "volume %s, which app %s also uses", tenant_bare(d->name),
@@ -132,8 +130,7 @@ static int add_bind_target(struct choice *c, const struct node *n, char *path, b
     place.kind = ORLOP__SNAP_PLACE__KIND__BIND;
     place.path = path;
     place.project_file = !is_data;
-    int r = binds_check_version_support(n, why);
-    if (!r && is_data && !strv_has(&c->binds, path)) r = strv_add(&c->binds, path);
+    int r = is_data && !strv_has(&c->binds, path) ? strv_add(&c->binds, path) : 0;
     if (!r) r = selection_add_capture_target(c, n, place, "");
     if (!r && !is_data && !c->arena.exhausted)
         q->places[q->n_places - 1]->max_bytes = SELECTION_PROJECT_FILES_BYTES;
@@ -143,7 +140,7 @@ static int add_bind_target(struct choice *c, const struct node *n, char *path, b
 static int add_bind(struct choice *c, const struct data_mount *d, const struct node *n,
                     struct err *why) {
     const bool is_data = d->kind == DATA_KIND(BIND);
-    if (n && wants_bind(c, d) && (is_data || binds_can_restore_missing(n)))
+    if (n && wants_bind(c, d) && (is_data || n->up))
         return add_bind_target(c, n, d->name, is_data, why);
     if (!(c->flags & SELECT_BACKUP) || d->node_local || !d->mount->read_only)
         selection_note_omission(c, "%s: the bind mount at %s (host path %s)", d->svc->name,
@@ -213,10 +210,9 @@ static int add_container_files(struct choice *c, struct saved_replica replica,
     const bool has_disk = holder && def->def->suspend_after_ms;
     if (c->flags & SELECT_BACKUP && !swaps_has_anonymous(t) && !has_disk) return 0;
     state_task_name(t, name);
-    if (!t->node->up && c->flags & SELECT_BACKUP && t->node->state->rules >= RULES_DATA_RECORDS)
+    if (!t->node->up && c->flags & SELECT_BACKUP)
         PB_LIST_ADD_WORD(&c->arena, &c->snap, unreachable, t->service->name);
-    if (!t->node->up &&
-        (t->node->state->rules >= RULES_TASK_DATA ? holder != NULL : swaps_has_anonymous(t)))
+    if (!t->node->up && holder)
         return fail_or_skip_down_node(c, t->node, has_disk ? "the disk of" : "anonymous volumes of",
                                       name, why);
     if (!t->node->up)
@@ -255,14 +251,6 @@ static int add_service(struct choice *c, const struct service *svc, const struct
     int r = 0;
     if (is_excluded_from_backup(c, svc->name))
         selection_note_omission(c, "%s, which has `backup: false`", svc->name);
-    if (legacy_applies(svc->app) && svc->update.good && c->spec == svc->app->spec &&
-        is_replica_selected(c, svc->name, c->snap.slot ? c->snap.slot : 1))
-        selection_note_omission(
-            c,
-            "the last good revision of %s (%llu): a restore deploys revision %llu, "
-            "whose update has not succeeded",
-            svc->name, (unsigned long long) svc->update.good->revision,
-            (unsigned long long) c->spec->revision);
     for (uint32_t slot = 1; !r && (slot <= replicas || slot == 1); slot++) {
         const struct task *t = slot <= replicas ? swaps_placed_task(svc, slot) : NULL;
         if ((!t && slot > 1 && spec_is_global(def)) || !is_replica_selected(c, svc->name, slot))
@@ -401,8 +389,7 @@ int selection_make_with(struct choice *c, const struct app *a, char *const *serv
     if (sandbox_is_app(a->spec->app) && !c->snap.of_sandbox)
         return err_say(why, -EPERM, "app %s runs a sandbox, which has snapshots of its own",
                        a->spec->app->name);
-    if (a->files && !a->owner.set && a->state->rules >= RULES_PARTIAL_RESTORE)
-        c->snap.compose_files = arena_strdup(&c->arena, a->files);
+    if (a->files && !a->owner.set) c->snap.compose_files = arena_strdup(&c->arena, a->files);
     for (size_t i = 0; (slot || n < a->spec->app->n_services) && i < n; i++)
         PB_LIST_ADD_WORD(&c->arena, &c->snap, services, services[i]);
     int r = c->arena.exhausted ? -ENOMEM : check_not_removing_or_swapping(a->state, a->name, why);
@@ -410,12 +397,6 @@ int selection_make_with(struct choice *c, const struct app *a, char *const *serv
         r = map_set(&c->services, c->snap.services[i], c);
     for (size_t i = 0; !r && i < c->spec->app->n_services; i++)
         r = add_accepted_service(c, a, &c->spec->services[i], why);
-    if (legacy_applies(a) && legacy_is_older_revision(a, c->spec))
-        selection_note_omission(
-            c,
-            "services, volumes and changes after revision %llu, which do not form a "
-            "valid app without the unfinished update",
-            (unsigned long long) c->spec->revision);
     for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &svc);) r = add_frozen_tasks(c, svc);
     if (!r && !(flags & SELECT_BACKUP)) r = note_unselected_data(c, a);
     /* Last, because the number of notes is limited. */
@@ -497,8 +478,8 @@ static int add_unselected_volume(struct choice *c, const struct node *n, const c
                                  struct err *why) {
     char user[STATE_NAME_MAX];
     struct err cause = {0};
-    const bool shared = saves_shared_volumes(c, n->state) &&
-                        volname_user(n->state, name, state_app(n->state, c->snap.app));
+    const bool shared =
+        saves_shared_volumes(c) && volname_user(n->state, name, state_app(n->state, c->snap.app));
     list_each (it, &n->tasks) {
         const struct task *t = list_entry(it, struct task, node_link);
         if (!shared && is_unfrozen_user(c, t, name) &&
@@ -534,7 +515,7 @@ int selection_add_entry(struct choice *c, const struct state *s, const Orlop__Da
         return visited || e->kind == DATA_KIND(PROJECT_FILE) ? 0 : skip_beyond_part_limit(c, why);
     if (e->kind == DATA_KIND(VOLUME))
         r = add_unselected_volume(c, n, e->name, why);
-    else if (e->kind == DATA_KIND(BIND) || binds_can_restore_missing(n))
+    else if (e->kind == DATA_KIND(BIND) || n->up)
         r = add_bind_target(c, n, e->name, e->kind == DATA_KIND(BIND), why);
     return r == -ENOMEM || c->arena.exhausted ? err_set(why, -ENOMEM, "backup") : r;
 }
@@ -571,7 +552,7 @@ int selection_check_still_valid(const struct choice *c, const struct state *s, s
     char name[STATE_NAME_MAX];
     void *svc;
     if (c->snap.data_only) return check_app_is_down(s, c->snap.app, why);
-    const struct task *sharer = saves_shared_volumes(c, s) ? find_unfrozen_sharer(c, s) : NULL;
+    const struct task *sharer = saves_shared_volumes(c) ? find_unfrozen_sharer(c, s) : NULL;
     if (sharer)
         return err_say(why, -EBUSY, "%s started during the snapshot; retry",
                        state_task_name(sharer, name));

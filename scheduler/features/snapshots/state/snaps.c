@@ -10,7 +10,6 @@
 #include "proto/base/str.h"
 #include "proto/base/subpath.h"
 #include "proto/model/standby.h"
-#include "proto/model/state_version.h"
 #include "proto/validate/check.h"
 #include "scheduler/state/rows.h"
 

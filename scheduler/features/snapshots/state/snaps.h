@@ -12,7 +12,7 @@
 
 enum {
     SNAPS_MAX = 32768,
-    SNAPS_MAX_BEFORE = 4096, /* before RULES_LARGER_LIMITS */
+    SNAPS_MAX_BEFORE = 4096, /* up to state version 9 */
     SNAPS_TENANT_MAX = 64,
     SNAPS_BYTES = 64 << 20, /* rows and manifests: packed, and snaps_manifest_overhead_bytes() */
     SNAPS_PARTS_MAX = 2048, /* per snapshot */

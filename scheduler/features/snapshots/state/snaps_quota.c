@@ -6,7 +6,6 @@
 
 #include "proto/base/str.h"
 #include "proto/model/microvm.h"
-#include "proto/model/state_version.h"
 #include "scheduler/features/tenants/state/quota_disk.h"
 #include "scheduler/features/tenants/state/tenants.h"
 #include "scheduler/state/shares.h"
@@ -24,7 +23,7 @@ static bool entry_expires(const struct state *s, const Orlop__EntrySnapAdd *e,
         if (e->expired_ids[i] == old->id)
             return snap_is_automatic(old) ? tenant_same(old->app, e->snap->app)
                                           : *old->schedule && str_eq(old->app, e->snap->app);
-    /* The rest is for entries from before RULES_CLOCK_HEALS. */
+    /* The rest is for entries of state version 7. */
     if (!has_same_app_and_schedule(e->snap, old)) return false;
     if (e->keep_ms && old->moment_unix_ms < e->snap->moment_unix_ms &&
         (uint64_t) e->snap->moment_unix_ms - (uint64_t) old->moment_unix_ms > e->keep_ms)
@@ -64,12 +63,10 @@ static int check_state_bytes(const struct snaps_uses *u, const char *app, size_t
         "the limit for snapshot metadata is reached: delete snapshots with `orlop snapshot rm`");
 }
 
-static int check_version_and_find_tenant(const struct state *s, const char *app,
-                                         const Orlop__Tenant **ret, struct err *why) {
+static int find_tenant(const struct state *s, const char *app, const Orlop__Tenant **ret,
+                       struct err *why) {
     const struct tenant_id owner = tenant_of(app);
     *ret = owner.set ? state_tenant(s, owner.name) : NULL;
-    if (s->rules < RULES_SNAPSHOTS)
-        return err_say(why, -ENOTSUP, "snapshots require all schedulers to be upgraded");
     return *ret || !owner.set ? 0 : err_say(why, -ENOENT, "there is no tenant %s", owner.name);
 }
 
@@ -86,7 +83,7 @@ static uint64_t standby_bytes(const struct state *s, const char *app, const Orlo
 
 uint64_t snaps_quota_standby_bytes_left(const struct state *s, const Orlop__Standby *m) {
     const Orlop__Tenant *tenant;
-    if (check_version_and_find_tenant(s, m->app, &tenant, NULL) < 0) return 0;
+    if (find_tenant(s, m->app, &tenant, NULL) < 0) return 0;
     if (!tenant || !tenant->disk_bytes) return UINT64_MAX;
     const uint64_t used =
         snaps_sum_limited_usage(s, m->app).own.file_bytes + standby_bytes(s, m->app, m);
@@ -102,7 +99,7 @@ int snaps_quota_check(const struct state *s, const Orlop__EntrySnapAdd *e, uint6
     const char *app = e->snap->app;
     const Orlop__Tenant *tenant;
     const Orlop__Snap *old;
-    int r = check_version_and_find_tenant(s, app, &tenant, why);
+    int r = find_tenant(s, app, &tenant, why);
     if (r < 0) return r;
     /* A capture can take hours, during which the tenant may be removed and its name reused. */
     if (tenant && !e->snap->imported && e->snap->moment_unix_ms < tenant->created_unix_ms)
@@ -183,9 +180,9 @@ static int check_undo_quota(const struct state *s, const Orlop__Tenant *t, const
         if (ckd_add(&bytes, bytes, w->aside_bytes) || bytes > t->disk_bytes)
             return err_say(why, -EDQUOT,
                            "the data kept for undo would exceed the disk quota of tenant %s: wait "
-                           "for the %s of app %s, or run `orlop %s %s --accept`",
+                           "for the %s of app %s, or run `orlop restore %s --accept`",
                            t->name, snaps_swap_kind_name(w), tenant_bare(w->app),
-                           swaps_cli_command_name(s), tenant_bare(w->app));
+                           tenant_bare(w->app));
     }
     return 0;
 }
@@ -195,7 +192,7 @@ static int check_undo_quota(const struct state *s, const Orlop__Tenant *t, const
 int snaps_quota_check_swap(const struct state *s, const Orlop__SwapBeginRequest *r,
                            struct err *why) {
     const Orlop__Tenant *tenant;
-    int e = check_version_and_find_tenant(s, r->swap->app, &tenant, why);
+    int e = find_tenant(s, r->swap->app, &tenant, why);
     if (!e && tenant && tenant->disk_bytes && !r->swap->verification && !r->swap->failover &&
         !snaps_quota_starts_sandbox(r))
         e = check_undo_quota(s, tenant, r->swap, why);

@@ -6,7 +6,6 @@
 #include <errno.h>
 
 #include "proto/base/str.h"
-#include "proto/model/state_version.h"
 #include "scheduler/state/previews.h"
 #include "scheduler/state/rows.h"
 
@@ -48,8 +47,6 @@ static int check_rotation(const struct state *s, const Orlop__SourceKeyChangeReq
 int age_keys_check_change(const struct state *s, const Orlop__SourceKeyChangeRequest *r,
                           struct err *why) {
     const Orlop__StoredAgeKey *m = age_keys_find(s, r->app);
-    if (s->rules < RULES_SOPS_SETTINGS)
-        return err_say(why, -ENOTSUP, "replacing a key needs all schedulers to be upgraded");
     const Orlop__Preview *preview = state_preview(s, r->app);
     if (preview)
         return err_say(why, -EPERM, "previews share one key; use `orlop source key --previews %s`",

@@ -3,8 +3,6 @@
 #include "age_keys.h"
 #include "preview_sources.h"
 #include "proto/base/mem.h"
-#include "proto/model/setting_versions.h"
-#include "proto/model/state_version.h"
 #include "proto/validate/source_settings.h"
 #include "proto/validate/source_status.h"
 #include "scheduler/state/rows.h"
@@ -17,12 +15,8 @@ static void set_key_seed_if_unset(struct state *s, ProtobufCBinaryData seed) {
 }
 
 static int check_add(const struct state *s, const Orlop__SourceAddRequest *r, struct err *why) {
-    if (s->rules < RULES_SOURCES)
-        return err_say(why, -ENOTSUP, "Git sources need all schedulers to be upgraded");
     if (!r->settings || !r->credentials)
         return err_say(why, -EINVAL, "the request lacks the source's settings");
-    if (*r->settings->sops_values && s->rules < RULES_SOPS_SETTINGS)
-        return err_say(why, -ENOTSUP, "--sops-values needs all schedulers to be upgraded");
     if (sources_refuse_preview(s, r->settings->app, why) < 0) return -EPERM;
     const bool exists = sources_find(s, r->settings->app);
     if (exists && !r->replace)
@@ -164,14 +158,6 @@ static int admit_write(const struct state *s, Orlop__Entry__WhatCase what, const
     if (what != ORLOP__ENTRY__WHAT_SOURCE_ADD) return preview_sources_admit(s, what, request, why);
     int r = source_settings_check(add->settings, add->credentials, why);
     if (!r) r = source_status_check(add->settings, add->credentials, why);
-    if (!r && source_reports_statuses(add->settings))
-        r = gated_check_schedulers(GATED_COMMIT_STATUS, s->rules, why);
-    if (!r && add->settings->image_wait_seconds)
-        r = gated_check_schedulers(GATED_IMAGE_WAIT, s->rules, why);
-    if (!r && add->settings->promote_only)
-        r = gated_check_schedulers(GATED_PROMOTION, s->rules, why);
-    if (!r && add->settings->build)
-        r = gated_check_schedulers(GATED_UNPRIVILEGED_BUILDS, s->rules, why);
     return r < 0 ? r : check_add(s, add, why);
 }
 

@@ -4,8 +4,6 @@
 #include <errno.h>
 
 #include "proto/base/str.h"
-#include "proto/model/setting_versions.h"
-#include "proto/model/state_version.h"
 #include "proto/validate/source_settings.h"
 #include "scheduler/state/previews.h"
 #include "scheduler/state/rows.h"
@@ -89,8 +87,6 @@ int sources_refuse_preview(const struct state *s, const char *app, struct err *w
 
 int sources_check_promotion_target(const struct state *s, const char *app, struct err *why) {
     const Orlop__StoredSource *m = sources_find(s, app);
-    const int r = gated_check_schedulers(GATED_PROMOTION, s->rules, why);
-    if (r < 0) return r;
     if (sources_refuse_preview(s, app, why) < 0) return -EPERM;
     if (!m)
         return err_say(why, -ENOENT,

@@ -7,7 +7,7 @@
 
 enum {
     SOURCES_MAX = 2048,
-    SOURCES_MAX_BEFORE = 256, /* before RULES_LARGER_LIMITS */
+    SOURCES_MAX_BEFORE = 256, /* in state version 9 */
     SOURCE_RUNS_MAX = 10,
     SOURCE_LOGS_BYTES = 40 << 20, /* shared equally by the sources; enough for all runs of 256 */
 };

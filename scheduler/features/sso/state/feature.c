@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* The provider and the rules of sign-in. A credential has the rights that the rules gave it at its sign-in, so every change
  * that could take rights away ends all sign-ins. */
-#include "proto/model/setting_versions.h"
 #include "scheduler/state/rows.h"
 #include "scheduler/state/state_feature.h"
 #include "settings.h"
@@ -31,8 +30,6 @@ static bool keeps_sign_ins(const Orlop__SsoProvider *next, const Orlop__SsoProvi
 }
 
 static int check_request(const struct state *s, const Orlop__SsoChangeRequest *r, struct err *why) {
-    const int e = gated_check_schedulers(GATED_DEVELOPERS, s->rules, why);
-    if (e < 0) return e;
     if (!!r->provider + !!r->allow + !!r->remove + !!r->disable != 1)
         return err_say(why, -EINVAL, "the request must have exactly one change");
     if (r->provider) return sso_check_provider(r->provider, why);

@@ -2,7 +2,6 @@
 /* The cluster's syslog server in the replicated state. */
 #include "proto/base/mem.h"
 #include "proto/model/logging.h"
-#include "proto/model/setting_versions.h"
 #include "scheduler/state/rows.h"
 #include "scheduler/state/state_feature.h"
 
@@ -14,11 +13,10 @@ enum {
 };
 
 /* The request handler parses the PEM texts, because that result may depend on the version of OpenSSL. */
-static int check_request(const struct state *s, const Orlop__SyslogSetRequest *r, struct err *why) {
+static int check_request(const Orlop__SyslogSetRequest *r, struct err *why) {
     const Orlop__SyslogServer *m = r->server;
     struct logging_address address;
-    int e = gated_check_schedulers(GATED_SYSLOG, s->rules, why);
-    if (e < 0 || !m) return e;
+    if (!m) return 0;
     if (strlen(m->ca) > PEM_MAX || strlen(m->certificate) > PEM_MAX || strlen(m->key) > PEM_MAX)
         return err_say(why, -EINVAL,
                        "the CA, the client certificate and its key may have at most %d KiB each",
@@ -49,7 +47,7 @@ static int apply_entry(struct state *s, const Orlop__Entry *e, struct buf *respo
     if (e->what_case != ORLOP__ENTRY__WHAT_SYSLOG_SET) return ENTRY_NOT_HANDLED;
     /* A correction keeps the start time, so that the lines which could not be sent go to the new server. */
     const int64_t since_ms = s->syslog ? s->syslog->since_unix_ms : s->now_ms;
-    int r = check_request(s, e->syslog_set, why);
+    int r = check_request(e->syslog_set, why);
     if (r == 0) r = replace_server(s, e->syslog_set->server, why);
     if (r == 0 && s->syslog) s->syslog->since_unix_ms = since_ms;
     return r;
@@ -60,7 +58,7 @@ static int admit_write(const struct state *s, Orlop__Entry__WhatCase what, const
     const Orlop__SyslogSetRequest *r = request;
     if (what != ORLOP__ENTRY__WHAT_SYSLOG_SET) return 0;
     if (r->server) pb_forget_unknown(&r->server->base);
-    return check_request(s, r, why);
+    return check_request(r, why);
 }
 
 static int save(struct arena *a, const struct state *s, Orlop__Snapshot *out) {

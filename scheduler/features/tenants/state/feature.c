@@ -2,7 +2,6 @@
 /* Registers tenants with the state machine. */
 #include <errno.h>
 
-#include "proto/model/setting_versions.h"
 #include "proto/validate/check_service.h"
 #include "scheduler/state/compat.h"
 #include "scheduler/state/state_feature.h"
@@ -34,15 +33,9 @@ static int admit_tenants_write(const struct state *s, Orlop__Entry__WhatCase wha
                                const void *request, struct err *why) {
     const Orlop__TenantSetRequest *set = request;
     if (what != ORLOP__ENTRY__WHAT_TENANT_SET || !set->wanted) return 0;
-    if (*set->wanted->app && gated_check_schedulers(GATED_TENANT_APP, s->rules, why) < 0)
-        return -ENOTSUP;
-    if (set->access) return gated_check_schedulers(GATED_TENANT_LOCK, s->rules, why);
-    if ((set->wanted->default_cpu_millis || set->wanted->default_memory_bytes) &&
-        gated_check_schedulers(GATED_TENANT_DEFAULTS, s->rules, why) < 0)
-        return -ENOTSUP;
+    if (set->access) return 0;
     int r = check_default_limits(set->wanted, why);
     if (!r) r = untrusted_admit_tenant(s, set->wanted, why);
-    if (!r) r = compat_admit_tenant(s, set, why);
     return r ? r : tenant_userns_admit(s, set, why);
 }
 

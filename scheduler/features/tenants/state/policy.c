@@ -3,7 +3,6 @@
 #include <errno.h>
 
 #include "proto/base/str.h"
-#include "proto/model/state_version.h"
 #include "proto/model/value.h"
 #include "proto/validate/check.h"
 #include "quota.h"

@@ -5,7 +5,6 @@
 
 #include "proto/base/str.h"
 #include "proto/model/microvm.h"
-#include "proto/model/state_version.h"
 #include "quota.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/shares.h"

@@ -23,7 +23,7 @@ struct quota_volumes {
     /* Examples for errors (keys of state.homes, or NULL): unused; unused with a size; formerly larger. */
     const char *one, *sized, *shrunk;
 };
-/* For state versions before RULES_VOLUMES_ON_NODES (quota_volumes.h): counts TENANT's volumes that no app declares,
+/* For state versions up to 6 (quota_volumes.h): counts TENANT's volumes that no app declares,
  * once NEXT (may be NULL) replaces the app of its name. */
 struct quota_volumes quota_disk_undeclared_volumes(const struct state *s, const char *tenant,
                                                    const Orlop__App *next);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Counts a tenant's named volumes: those on nodes (locality.h), and those that its apps and swaps would create.
  * Each counts once, by its expanded name. Each node's copy counts with its largest past or requested size, since
- * lowering a size frees no data. Used from RULES_VOLUMES_ON_NODES on. Pure; event loop only. */
+ * lowering a size frees no data. Used from state version 7 on. Pure; event loop only. */
 #ifndef ORLOP_SCHEDULER_FEATURES_TENANTS_STATE_QUOTA_VOLUMES_H
 #define ORLOP_SCHEDULER_FEATURES_TENANTS_STATE_QUOTA_VOLUMES_H
 

@@ -8,7 +8,6 @@
 #include "proto/model/docker_socket.h"
 #include "proto/model/egress.h"
 #include "proto/model/microvm.h"
-#include "proto/model/state_version.h"
 #include "proto/model/value.h"
 #include "proto/validate/check.h"
 #include "proto/validate/route.h"
@@ -222,17 +221,11 @@ int apply__tenant_set(struct state *s, const Orlop__TenantSetRequest *r, struct 
     if (old && r->create) return err_say(why, -EEXIST, "tenant %s already exists", old->name);
     if (!old && !r->create)
         return err_say(why, -ENOENT, "there is no tenant %.64s", r->wanted->name);
-    if (r->access && s->rules >= RULES_TENANT_LOCK) return set_tenant_lock(s, r, why);
+    if (r->access) return set_tenant_lock(s, r, why);
     int e = untrusted_check(r->wanted, old, why);
     if (e < 0) return e;
     Orlop__Tenant m = *r->wanted;
     m.locked = old && old->locked;
-    if (s->rules < RULES_TENANT_DEFAULTS) m.default_cpu_millis = m.default_memory_bytes = 0;
-    if (s->rules < RULES_SANDBOX_RECIPES) {
-        m.sandboxes = m.sandbox_templates = 0;
-        m.keep_sandboxes = false;
-        m.paused_ttl_ms = 0;
-    }
     m.created_unix_ms = old ? old->created_unix_ms : s->now_ms;
     tenant_userns_assign(s, old, &m);
     mark_networks_changed(s, m.name);

@@ -7,7 +7,6 @@
 #include "proto/base/str.h"
 #include "proto/model/egress.h"
 #include "proto/model/microvm.h"
-#include "proto/model/state_version.h"
 #include "scheduler/state/nodes/node_support.h"
 #include "scheduler/state/policy.h"
 
@@ -52,16 +51,9 @@ static int check_kvm(const struct state *s, struct err *why) {
                                            : n->inventory->no_microvms);
 }
 
-/* An older agent would ignore the policy for the containers that it already runs. */
-static int check_egress_policy_support(const struct state *s, struct err *why) {
-    int r = gated_check_schedulers(GATED_EGRESS, s->rules, why);
-    return r < 0 ? r : node_support_check_all(s, GATED_EGRESS, why);
-}
-
 int untrusted_admit_tenant(const struct state *s, const Orlop__Tenant *t, struct err *why) {
     const Orlop__Tenant *old = state_tenant(s, t->name);
     int r = untrusted_check(t, NULL, why);
-    if (!r && *t->egress && !(old && *old->egress)) r = check_egress_policy_support(s, why);
     if (!r && t->untrusted && !old) r = check_kvm(s, why);
     return r;
 }

@@ -3,8 +3,6 @@
 
 #include <errno.h>
 
-#include "proto/model/setting_versions.h"
-#include "proto/model/state_version.h"
 #include "proto/model/userns_mode.h"
 #include "scheduler/state/policy.h"
 
@@ -28,8 +26,6 @@ int tenant_userns_admit(const struct state *s, const Orlop__TenantSetRequest *r,
         return err_say(why, -EINVAL, "userns \"%.40s\" is not auto or host", t->userns);
     const Orlop__Tenant *old = state_tenant(s, t->name);
     bool enables = str_eq(t->userns, "auto") && !(old && str_eq(old->userns, "auto"));
-    if (s->rules < RULES_USERNS)
-        return enables ? gated_check_schedulers(GATED_USERNS, s->rules, why) : 0;
     size_t n = supporting_nodes(s);
     if (enables && !n)
         return err_say(why, -ENOTSUP,
@@ -54,7 +50,6 @@ static uint32_t find_unused_id_range(const struct state *s) {
 
 /* A tenant keeps its range when the setting is turned off: running containers still use it. */
 void tenant_userns_assign(const struct state *s, const Orlop__Tenant *old, Orlop__Tenant *t) {
-    if (s->rules < RULES_USERNS) t->userns = tenant_userns_intern("");
     if (old && !*t->userns) t->userns = old->userns;
     t->id_range = old ? old->id_range : 0;
     if (*t->userns && !t->id_range) t->id_range = find_unused_id_range(s);

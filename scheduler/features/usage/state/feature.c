@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Applies UsageChange, and stores the accounts and the nodes' cursors. */
 #include "account.h"
-#include "proto/model/state_version.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/rows.h"
 #include "scheduler/state/state_feature.h"
@@ -85,8 +84,6 @@ static int apply_usage(struct state *s, const Orlop__Entry *e, struct buf *respo
     (void) response;
     if (e->what_case != ORLOP__ENTRY__WHAT_USAGE) return ENTRY_NOT_HANDLED;
     const Orlop__UsageChange *c = e->usage;
-    if (s->rules < RULES_USAGE)
-        return err_say(why, -ENOTSUP, "not every scheduler supports usage totals yet");
     int r = c->cursor && c->report ? apply_node_usage_report(s, c, why) : 0;
     for (size_t i = 0; !r && i < c->n_reservations; i++)
         r = update_tenant_account(s, c->reservations[i]->tenant, c->reservations[i], NULL);

@@ -5,7 +5,6 @@
 
 #include "proto/base/mem.h"
 #include "proto/model/preview.h"
-#include "proto/model/state_version.h"
 #include "proto/validate/variables.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/rows.h"
@@ -165,8 +164,6 @@ static int plan_change(const struct state *s, const Orlop__VariableChangeRequest
                        struct planned_row *c, struct err *why) {
     const struct tenant_id owner = tenant_of(r->app);
     *c = (struct planned_row){.old = variables_find(s, r->app), .row = ORLOP__APP_VARIABLES__INIT};
-    if (s->rules < RULES_VARIABLES)
-        return err_say(why, -ENOTSUP, "stored variables need all schedulers to be upgraded");
     if (owner.set && !state_tenant(s, owner.name))
         return err_say(why, -ENOENT, "there is no tenant %.64s", owner.name);
     for (size_t i = 0; i < r->n_remove; i++)

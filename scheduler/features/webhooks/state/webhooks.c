@@ -4,7 +4,6 @@
 #include <errno.h>
 
 #include "proto/base/str.h"
-#include "proto/model/state_version.h"
 #include "proto/validate/check.h"
 #include "scheduler/state/apps/names.h"
 #include "scheduler/state/rows.h"
@@ -83,30 +82,22 @@ int webhooks_check_and_insert(struct state *s, const Orlop__StoredWebhook *m, st
     return r;
 }
 
-static int check_add_request(const struct state *s, const Orlop__WebhookAddRequest *r,
-                             struct err *why) {
-    if (s->rules < RULES_WEBHOOKS)
-        return err_say(why, -ENOTSUP,
-                       "some schedulers do not support webhooks: upgrade them all first");
+static int check_add_request(const Orlop__WebhookAddRequest *r, struct err *why) {
     return r->webhook ? 0 : err_say(why, -EINVAL, "the request has no webhook");
 }
 
 int webhooks_admit(const struct state *s, const Orlop__WebhookAddRequest *r, struct err *why) {
-    int e = check_add_request(s, r, why);
+    int e = check_add_request(r, why);
     if (e < 0) return e;
     pb_forget_unknown(&r->webhook->base);
     const char *format = r->webhook->format;
     if (*format && !str_eq(format, "slack") && !str_eq(format, "discord"))
         return err_say(why, -EINVAL, "unknown webhook format \"%.32s\"", format);
-    if (*format && s->rules < RULES_CHAT_WEBHOOKS)
-        return err_say(
-            why, -ENOTSUP,
-            "some schedulers do not support Slack and Discord webhooks: upgrade them all first");
     return check_webhook(s, r->webhook, why);
 }
 
 int apply__webhook_add(struct state *s, const Orlop__WebhookAddRequest *r, struct err *why) {
-    int e = check_add_request(s, r, why);
+    int e = check_add_request(r, why);
     if (e < 0) return e;
     Orlop__StoredWebhook m = *r->webhook;
     m.created_unix_ms = s->now_ms;
