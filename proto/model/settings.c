@@ -11,12 +11,6 @@ bool settings_has_oom_score(const Orlop__Service *s) {
     return s->oom_score_adj || s->oom_score_adj_is_zero;
 }
 
-bool settings_app_has_zero_oom_score(const Orlop__App *app) {
-    for (size_t i = 0; i < app->n_services; i++)
-        if (app->services[i]->oom_score_adj_is_zero) return true;
-    return false;
-}
-
 void settings_copy(const Orlop__Service *s, Orlop__SandboxSpec *to) {
 #define COPY(kind, key, service, sandbox, ...) to->sandbox = s->service;
     SETTINGS(COPY)

@@ -27,7 +27,6 @@
 /* clang-format on */
 
 bool settings_has_oom_score(const Orlop__Service *s);
-bool settings_app_has_zero_oom_score(const Orlop__App *app);
 
 /* Strings are borrowed from S. */
 void settings_copy(const Orlop__Service *s, Orlop__SandboxSpec *to);

@@ -126,10 +126,11 @@ static char *removed_container_data(const struct service *svc, struct arena *a) 
              t->slot <= (def->def->autoscale ? def->def->autoscale->max : def->def->replicas));
         const bool saved = !stays && unsaved_data_kinds_of_task(t, true);
         if (!saved && (stays || svc->oneoff || !unsaved_would_be_lost(t))) continue;
-        snprintf(text, sizeof text, "%s is removed; %s", state_task_name(t, name),
-                 saved ? "a snapshot keeps its data: see `orlop snapshot ls`"
-                       : "its data is deleted without a snapshot, because its node or a scheduler "
-                         "runs an older release");
+        snprintf(
+            text, sizeof text, "%s is removed; %s", state_task_name(t, name),
+            saved
+                ? "a snapshot keeps its data: see `orlop snapshot ls`"
+                : "its data is deleted without a snapshot, because its node has not been upgraded");
         return arena_strdup(a, text);
     }
     return NULL;

@@ -116,10 +116,9 @@ static void on_response(void *ctx, struct node_call *call, const void *message) 
 static void on_done(void *ctx, const struct node_call *call, const struct err *err) {
     struct node_check *n = ctx;
     if (!n->responded)
-        mark_node_changes_unchecked(n, call->timed_out        ? "the node did not respond"
-                                       : err->code == -ENOSYS ? "the node runs an older release"
-                                       : err->code            ? err->text
-                                                              : "the node's response is invalid");
+        mark_node_changes_unchecked(n, call->timed_out ? "the node did not respond"
+                                       : err->code     ? err->text
+                                                       : "the node's response is invalid");
     if (--n->of->pending == 0) respond_and_free(n->of);
 }
 

@@ -115,8 +115,6 @@ static int set_manifest_tenant(const char *tenant, Orlop__App *app, struct arena
     return *tenant ? check_service_and_mount_limits(app, why) : 0;
 }
 
-/* Qualifies the service name too. An older scheduler then finds no such service, instead of running
- * it outside the tenant. */
 static int set_run_request_tenant(const char *tenant, Orlop__AppRunRequest *r, struct arena *a,
                                   struct err *why) {
     char full[TENANT_FULL_MAX];

@@ -12,7 +12,7 @@ struct agents_info {
     bool connected;
     uint64_t acked_idx, memory_used_bytes;
     uint32_t cpu_permille;
-    bool clock_known;      /* false: no heartbeat yet, or an agent of an older release */
+    bool clock_known;      /* false: no heartbeat yet */
     int64_t clock_skew_ms; /* its wall clock minus ours, at its last heartbeat */
     int64_t cert_until_s;  /* when its certificate expires; 0: unknown, or it does not */
     struct disk_space disk, volumes_disk; /* from its last heartbeat; zeros: unknown */

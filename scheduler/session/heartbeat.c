@@ -71,7 +71,7 @@ static void record_open_ports(struct agents_firewall *f, uint32_t first, uint32_
 
 static void record_firewall_status(struct agents_firewall *f, const Orlop__Firewall *m) {
     *f = (struct agents_firewall){0};
-    if (!m) return; /* an agent of an older release */
+    if (!m) return;
     const char *persist = how_to_persist(m->command);
     snprintf(f->name, sizeof f->name, "%s", m->name);
     snprintf(f->command, sizeof f->command, "%s", persist ? m->command : "see its manual");

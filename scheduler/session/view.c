@@ -396,7 +396,7 @@ static void add_alias(struct build *b, Orlop__ViewService *out, char *name) {
 }
 
 /* As with Docker, other containers can resolve a `hostname`. Agents expand the slot number for each task
- * (agent/dns/table.h); to older agents, that template is an alias that no client looks up. */
+ * (agent/dns/table.h). */
 static void add_hostname(struct build *b, Orlop__ViewService *out, const Orlop__Service *d) {
     if (!*d->hostname) return;
     if (strstr(d->hostname, "{{") && !template_has(d->hostname, TEMPLATE_TASK_SLOT)) return;

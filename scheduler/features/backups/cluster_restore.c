@@ -171,8 +171,8 @@ static int plan_snapshot_of_old_volumes(struct operation *op, struct arena *a, O
         if (str_empty(plan.keep_as)) replaced_plan_pre_restore_snapshot(op->sched, a, w, &plan);
         if (str_empty(plan.keep_as))
             return err_say(&op->err, -EEXIST,
-                           "node %s already has volume %.100s: upgrade all schedulers to keep it, "
-                           "or overwrite it with --force",
+                           "node %s already has volume %.100s, which cannot be kept; overwrite it "
+                           "with --force",
                            f->node, f->place->volume);
         w->keep_as = plan.keep_as;
         op_progress(op, "%s: the existing volume %s on %s will be kept as snapshot %s", w->app,

@@ -67,7 +67,6 @@ static void on_node_done(void *ctx, const struct node_call *call, const struct e
     if (call->timed_out)
         err_say(result, -ETIMEDOUT, "the repository does not respond%s%s",
                 *b->retried_error ? ": " : "", b->retried_error);
-    if (err->code == -ENOSYS) err_say(result, -ENOTSUP, "its release does not support backups");
     if (err->code == -ECONNRESET)
         err_say(result, -EHOSTDOWN, "the connection to its agent was lost");
     if (err->code == -EKEYREJECTED && b->call->request.step == NODE_STEP(OPEN))

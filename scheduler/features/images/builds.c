@@ -100,7 +100,6 @@ void builds_forward_to_node(struct sched *s, struct bus_stream *stream,
                             const ProtobufCMessage *req) {
     const Orlop__BuildNode *q = (const void *) req;
     const struct node *n = state_node(&s->state, q->name);
-    /* An older agent would run it as root. */
     if (q->unprivileged && (!n || !can_build_without_root(n))) {
         bus_fail(stream, -ENOTSUP, "node %.64s cannot build without root", q->name);
         return;

@@ -105,10 +105,7 @@ static void record_failed_copy(struct tracked_image *image, const char *node,
     image->failures++;
     image->retry_ms = clock_mono_ms() + IMAGE_COPIES_RETRY_MS;
     image->error = (struct err){0};
-    if (err->code == -ENOSYS)
-        err_say(&image->error, -ENOSYS, "%s must be upgraded to store a copy", node);
-    else
-        err_say(&image->error, -EIO, "%s", err->text);
+    err_say(&image->error, -EIO, "%s", err->text);
     str_make_printable(image->error.text, "");
 }
 

@@ -62,8 +62,7 @@ static void finish_prefetch(struct prefetch *f, const char *failure) {
 static void on_response(void *ctx, const struct node_call *call, const struct err *err) {
     struct prefetch *f = ctx;
     (void) call;
-    /* Agents up to 0.4.0 reject the request, and fetch the image when the new task starts. */
-    if (!err->code || err->code == -EINVAL || err->code == -ENOSYS)
+    if (!err->code)
         finish_prefetch(f, NULL);
     else if (err->code == -EIO || clock_mono_ms() - f->started_ms >= UPDATE_PROGRESS_MS)
         finish_prefetch(f, err->text);

@@ -162,7 +162,6 @@ static void on_node_capture_closed(void *ctx, const struct node_call *call, cons
     struct snap_capture *t = leg->capture;
     struct err why = *err;
     if (leg->step == ORLOP__CAPTURE_NEWS__STEP__SEALED) return;
-    if (why.code == -ENOSYS) err_say(&why, -ENOTSUP, "its release does not support snapshots");
     if (!why.code || why.code == -ECONNRESET)
         err_say(&why, -EHOSTDOWN, "connection lost; nothing was saved");
     if (map_len(&t->sched->state.nodes) > 1 || why.code == -EHOSTDOWN)

@@ -211,7 +211,7 @@ static void on_swept(void *ctx, const struct node_call *call, const struct err *
     struct node_sweep *w = ctx;
     const int64_t now_ms = clock_mono_ms(), took_ms = now_ms - w->sent_ms;
     (void) call;
-    if (err->code && err->code != -ENOSYS) schedule_retry(w, err->code);
+    if (err->code) schedule_retry(w, err->code);
 
     const int64_t rested_ms = now_ms + SWEEP_REST_FACTOR * took_ms;
     if (took_ms >= SWEEP_LONG_MS && !w->goes_on && rested_ms > w->not_before_ms)

@@ -81,12 +81,10 @@ static void add_history(struct route_sum *sum, const Orlop__RouteStats *m) {
     add_time_series(sum->steps->latency_ms, m->step_latency_sum_ms, m->n_step_latency_sum_ms);
 }
 
-/* LIST NULL: the node has not responded. An older node does not say which steps of its last hour it has measured, so
- * all of them count. */
+/* LIST NULL: the node has not responded. */
 static void add_coverage(struct stats_call *call, const Orlop__RouteStatsList *list) {
     for (size_t i = 0; i < REQUEST_STEPS; i++) {
-        const bool measured =
-            list && (i < list->n_step_measured ? list->step_measured[i] : !call->request.hours);
+        const bool measured = list && i < list->n_step_measured && list->step_measured[i];
         const bool in_part = list && i < list->n_step_incomplete && list->step_incomplete[i];
         call->measured[i] |= measured;
         call->missed[i] |= !measured || in_part;
@@ -96,8 +94,6 @@ static void add_coverage(struct stats_call *call, const Orlop__RouteStatsList *l
 static void on_node_stats(struct gather *g, const char *node, const void *message) {
     struct stats_call *call = g->ctx;
     const Orlop__RouteStatsList *list = message;
-    /* An older node responds with its last hour. */
-    if (list && call->request.hours && list->step_ms != call->window.step_ms) list = NULL;
     add_coverage(call, list);
     if (list && list->truncated) call->truncated = true;
     if (!list) call->missing[call->n_missing++] = arena_strdup(&g->arena, node);

@@ -173,9 +173,9 @@ int apply__check_spec(const struct state *s, const struct app *a, const struct s
         return err_say(why, -EEXIST, "app %s belongs to another tenant", a->name);
     if ((p->has_jobs || p->scales) && s->rules < RULES_PERIODIC)
         return err_say(why, -ENOTSUP,
-                       "x-orlop `schedule` and `scale` require all schedulers to be upgraded");
+                       "the cluster's state version did not support `schedule` and `scale`");
     if (p->takes_snapshots && s->rules < RULES_SNAPSHOTS)
-        return err_say(why, -ENOTSUP, "x-orlop `snapshot` requires all schedulers to be upgraded");
+        return err_say(why, -ENOTSUP, "the cluster's state version did not support `snapshot`");
     int r = later ? apply__check_stopped_ports(s, p, why) : apply__check_ports(s, p, why);
     for (size_t i = 0; i < p->app->n_networks && !r; i++)
         r = check_network(s, a, p, p->app->networks[i], why);
