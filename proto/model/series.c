@@ -49,8 +49,6 @@ void series_init(struct series *s, const Orlop__UsageHistoryRequest *q, struct a
                          .arena = a,
                          .points = points,
                          .most = series_max_for(points)};
-    const size_t accepted = q->max_series ? q->max_series : SERIES_MAX_BEFORE;
-    if (accepted < s->most) s->most = accepted;
     s->answer.step_ms = step_ms;
     s->answer.first_unix_ms = (last - (int64_t) points + 1) * step_ms;
 }

@@ -13,7 +13,6 @@ enum {
     SERIES_POINTS = 240,
     SERIES_STEP_MS = 15000,
     SERIES_MAX = 4000,
-    SERIES_MAX_BEFORE = 500, /* what a scheduler of release 0.5 accepts */
     SERIES_TOTAL_POINTS =
         1000 * (SERIES_POINTS + 1), /* of a response; they fit into one message with any values */
     SERIES_BYTES = 12 << 20,        /* arena size for a full response */

@@ -125,7 +125,7 @@ void api__usage_history(struct sched *s, struct bus_stream *stream, const Protob
     if (!g) return;
     struct history_call *h = g->ctx;
     pb_forget_unknown(&q.base);
-    q.max_series = SERIES_MAX;
+    q.max_series = SERIES_MAX; /* a node of release 0.6 would stop at 500 */
     h->request = arena_copy(&g->arena, &q.base);
     if (h->request)
         init_sums(g);
