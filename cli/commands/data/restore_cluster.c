@@ -4,7 +4,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "backup_commands.h"
 #include "cli/client/open.h"
 #include "cli/commands/subcommand.h"
 #include "cli/operations/up/data_loss.h"

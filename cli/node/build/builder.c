@@ -2,7 +2,6 @@
 #include "builder.h"
 
 #include <fcntl.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "builder_channel.h"
