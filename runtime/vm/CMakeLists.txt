@@ -1,6 +1,6 @@
 # What a VM boots: made by a program of its own, asked by the agent.
 add_library(orlop_vm_kernel STATIC boot/cpio.c boot/kernel.c boot/lz4.c boot/modules.c boot/unpack.c)
-target_link_libraries(orlop_vm_kernel PUBLIC orlop_options orlop_base PRIVATE PkgConfig::libarchive)
+target_link_libraries(orlop_vm_kernel PUBLIC orlop_options orlop_base PRIVATE PkgConfig::libarchive PkgConfig::liblz4)
 add_executable(orlop-vm-boot boot/main.c)
 target_link_libraries(orlop-vm-boot PRIVATE orlop_vm_kernel orlop_image)
 install(TARGETS orlop-vm-boot RUNTIME DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/orlop)

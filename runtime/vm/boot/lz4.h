@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A bounds-checked decoder for the LZ4 legacy frames of Linux kernels, which libarchive does not support. See
- * lz4_Frame_format.md. */
+/* Reads the LZ4 legacy frames of Linux kernels (lz4_Frame_format.md). libarchive does not support them, and
+ * liblz4 decodes only their blocks. */
 #ifndef ORLOP_VM_BOOT_LZ4_H
 #define ORLOP_VM_BOOT_LZ4_H
 

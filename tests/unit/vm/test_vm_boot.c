@@ -38,10 +38,10 @@ static void test_lz4_blocks(void **state) {
                    "abc",
              3, "abc"),
         CASE("a match that repeats itself",
-             FRAME "\x06\0\0\0\x12"
-                   "a\x01\0\x10"
-                   "b",
-             8, "aaaaaaab"),
+             FRAME "\x0a\0\0\0\x12"
+                   "a\x01\0\x50"
+                   "bcdef",
+             12, "aaaaaaabcdef"),
         CASE("two blocks",
              FRAME "\x02\0\0\0\x10"
                    "a"
@@ -50,9 +50,9 @@ static void test_lz4_blocks(void **state) {
              2, "ab"),
         CASE("no magic", "abcdefgh", -EBADMSG, NULL),
         CASE("a match before the start",
-             FRAME "\x06\0\0\0\x12"
-                   "a\x02\0\x10"
-                   "b",
+             FRAME "\x0a\0\0\0\x12"
+                   "a\x02\0\x50"
+                   "bcdef",
              -EBADMSG, NULL),
         CASE("a match of distance 0",
              FRAME "\x06\0\0\0\x12"
@@ -62,8 +62,8 @@ static void test_lz4_blocks(void **state) {
         CASE("a match into the block before",
              FRAME "\x02\0\0\0\x10"
                    "a"
-                   "\x05\0\0\0\x02\x01\0\x10"
-                   "b",
+                   "\x09\0\0\0\x02\x01\0\x50"
+                   "bcdef",
              -EBADMSG, NULL),
         CASE("literals that are not there",
              FRAME "\x03\0\0\0\x70"
@@ -71,9 +71,8 @@ static void test_lz4_blocks(void **state) {
              -EBADMSG, NULL),
         CASE("a length without an end", FRAME "\x02\0\0\0\xf0\xff", -EBADMSG, NULL),
         CASE("more than there is room for",
-             FRAME "\x0c\0\0\0\xa0"
-                   "0123456789"
-                   "\0",
+             FRAME "\x13\0\0\0\xf0\x02"
+                   "0123456789abcdefg",
              -EBADMSG, NULL),
         CASE("a block longer than the file",
              FRAME "\xff\0\0\0\x10"
@@ -82,7 +81,7 @@ static void test_lz4_blocks(void **state) {
     };
     for (size_t i = 0; i < array_len(cases); i++) {
         const struct lz4_case *c = &cases[i];
-        uint8_t out[8];
+        uint8_t out[16];
         ptrdiff_t r = lz4_unpack_legacy((const uint8_t *) c->in, c->n, out, sizeof out);
         if (r != c->result) fail_msg("%s: %td", c->name, r);
         if (r > 0) assert_memory_equal(out, c->out, (size_t) r);
