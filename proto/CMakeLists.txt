@@ -17,6 +17,10 @@ add_library(orlop_arena STATIC codec/arena.c)
 target_link_libraries(orlop_arena PUBLIC orlop_options orlop_base)
 target_include_directories(orlop_arena SYSTEM PUBLIC ${libprotobuf_c_INCLUDE_DIRS})
 
+# By itself, because it needs OpenSSL.
+add_library(orlop_base64 STATIC codec/base64.c)
+target_link_libraries(orlop_base64 PUBLIC orlop_options orlop_base PRIVATE PkgConfig::libcrypto)
+
 # The keeper links this too: of manifest.proto it needs the header alone.
 add_library(orlop_settings STATIC model/settings.c)
 target_link_libraries(orlop_settings PUBLIC orlop_options orlop_base orlop_pb_keeper)
