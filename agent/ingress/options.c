@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "agent/ingress/options.h"
 
-#include <openssl/evp.h>
 #include <strings.h>
 
 #include "proto/base/buf.h"
 #include "proto/base/cidr.h"
+#include "proto/codec/base64.h"
 #include "proto/model/tenant.h"
 #include "proto/model/view_route.h"
 #include "proto/validate/route.h"
@@ -169,8 +169,8 @@ char *route_options_encode(const Orlop__Route *r, const Orlop__ViewService *s,
     put_options(&text, r->options);
     if (r->options->basic_auth) put_basic_auth(&text, r->options->basic_auth, users);
     if (r->options->forward_auth) put_forward_auth(&text, r->options->forward_auth, auth);
-    char *ret = buf_error(&text) ? NULL : arena_alloc(a, (text.len + 2) / 3 * 4 + 1);
-    if (ret) EVP_EncodeBlock((uint8_t *) ret, (const uint8_t *) text.data, (int) text.len);
+    char *ret = buf_error(&text) ? NULL : arena_alloc(a, BASE64_SIZE(text.len));
+    if (ret) base64_encode(text.data, text.len, 0, ret);
     buf_fini(&text);
     return ret;
 }

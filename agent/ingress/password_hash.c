@@ -8,6 +8,7 @@
 
 #include "proto/base/buf.h"
 #include "proto/base/str.h"
+#include "proto/codec/base64.h"
 #include "proto/validate/route_options.h"
 
 #define APR1 "$apr1$"
@@ -77,10 +78,11 @@ static bool apr1_matches(const char *hash, const char *password) {
 }
 
 static bool sha1_matches(const char *hash, const char *password) {
-    uint8_t sum[SHA1_BYTES], text[2 * SHA1_BYTES];
+    uint8_t sum[SHA1_BYTES];
+    char text[BASE64_SIZE(SHA1_BYTES)];
     if (!EVP_Digest(password, strlen(password), sum, NULL, EVP_sha1(), NULL)) return false;
-    EVP_EncodeBlock(text, sum, sizeof sum);
-    return equal_in_constant_time((const char *) text, hash + strlen(SHA1_PREFIX));
+    return equal_in_constant_time(base64_encode(sum, sizeof sum, 0, text),
+                                  hash + strlen(SHA1_PREFIX));
 }
 
 bool password_hash_matches(const char *hash, const char *password) {

@@ -5,9 +5,9 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #include "proto/base/err.h"
+#include "proto/base/timestamp.h"
 
 enum {
     PRIORITY_ERROR = 3,
@@ -16,7 +16,6 @@ enum {
     MSGID_MAX = 32,
     FIELD_MAX = 128, /* other header fields, and values of structured data */
     FACILITY_DAEMON = 3,
-    TIME_MAX = 48,
     SECOND_NS = 1000000000,
 };
 
@@ -54,26 +53,9 @@ size_t log_message_piece(const char *text, size_t len) {
 
 /* ---- syslog ---- */
 
-static const char *local_time(int64_t unix_ns, char buf[static TIME_MAX]) {
-    time_t t = (time_t) (unix_ns / SECOND_NS);
-    struct tm tm;
-    localtime_r(&t, &tm); /* RFC 3164 4.1.2: no zone, the local one is meant */
-    strftime(buf, TIME_MAX, "%b %e %H:%M:%S", &tm);
-    return buf;
-}
-
-static const char *iso_time(int64_t unix_ns, int digits, char buf[static TIME_MAX]) {
-    time_t t = (time_t) (unix_ns / SECOND_NS);
-    int64_t fraction = unix_ns % SECOND_NS;
-    struct tm tm;
-    gmtime_r(&t, &tm);
-    size_t n = strftime(buf, TIME_MAX, "%Y-%m-%dT%H:%M:%S", &tm);
-    for (int i = digits; i < 9; i++) fraction /= 10;
-    if (digits)
-        snprintf(buf + n, TIME_MAX - n, ".%0*lldZ", digits, (long long) fraction);
-    else
-        snprintf(buf + n, TIME_MAX - n, "Z");
-    return buf;
+static const char *local_time(int64_t unix_ns, char buf[static TIMESTAMP_MAX]) {
+    /* RFC 3164 4.1.2: no zone, the local one is meant */
+    return timestamp_local(unix_ns / SECOND_NS, "%b %e %H:%M:%S", buf);
 }
 
 /* Many a receiver takes a NUL for the end of a message, and what comes behind it for another one,
@@ -86,7 +68,7 @@ static void put_text(struct out *o, const struct log_message *m) {
 
 static void syslog_message(const struct log_message_from *f, const struct log_message *m,
                            struct out *o) {
-    char when[TIME_MAX];
+    char when[TIMESTAMP_MAX];
     int64_t t = m->time_unix_ns;
     print(o, "<%d>", f->facility * 8 + (m->error ? PRIORITY_ERROR : PRIORITY_INFO));
     if (f->format == LOGGING_LOCAL)
@@ -95,8 +77,8 @@ static void syslog_message(const struct log_message_from *f, const struct log_me
         print(o, "%s %s %s[%d]: ", local_time(t, when), f->host, f->tag, f->pid);
     else
         print(o, "1 %s %s %.*s %d %.*s - ",
-              iso_time(t, f->format == LOGGING_RFC5424MICRO ? 6 : 0, when), f->host, APP_NAME_MAX,
-              f->tag, f->pid, MSGID_MAX, f->tag);
+              timestamp_of_ns(t, f->format == LOGGING_RFC5424MICRO ? 6 : 0, when), f->host,
+              APP_NAME_MAX, f->tag, f->pid, MSGID_MAX, f->tag);
     put_text(o, m);
     if (f->stream) put(o, "\n", 1);
 }
@@ -126,9 +108,9 @@ static void put_parameter(struct out *o, const char *name, const char *value) {
 
 static void put_structured_header(struct out *o, const struct log_origin *from,
                                   const struct log_message *m) {
-    char when[TIME_MAX];
+    char when[TIMESTAMP_MAX];
     print(o, "<%d>1 %s ", FACILITY_DAEMON * 8 + (m->error ? PRIORITY_ERROR : PRIORITY_INFO),
-          iso_time(m->time_unix_ns, 6, when));
+          timestamp_of_ns(m->time_unix_ns, 6, when));
     put_header_field(o, from->node, FIELD_MAX);
     put_header_field(o, from->container, APP_NAME_MAX);
     put_header_field(o, from->task, FIELD_MAX);
@@ -176,7 +158,7 @@ static void field(struct out *o, const char *key, const char *value, size_t len)
 
 static void journal_message(const struct log_message_from *f, const struct log_message *m,
                             struct out *o) {
-    char when[TIME_MAX];
+    char when[TIMESTAMP_MAX];
     const struct {
         const char *key, *value;
     } fields[] = {
@@ -187,7 +169,7 @@ static void journal_message(const struct log_message_from *f, const struct log_m
         {"CONTAINER_ID_FULL", f->id},
         {"CONTAINER_TAG", f->tag},
         {"IMAGE_NAME", f->image},
-        {"SYSLOG_TIMESTAMP", iso_time(m->time_unix_ns, 9, when)},
+        {"SYSLOG_TIMESTAMP", timestamp_of_ns(m->time_unix_ns, 9, when)},
     };
     field(o, "MESSAGE", m->text, m->len);
     for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++)

@@ -14,6 +14,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "proto/identity/identity.h"
 #include "proto/identity/members.h"
 #include "scheduler_list.h"
@@ -57,7 +58,7 @@ static bool read_default_context_name(char ret[static CONTEXT_NAME_MAX]) {
     char path[CONTEXT_PATH_MAX];
     auto_free char *text = NULL;
     if (!context_default_file_path(path)) return false;
-    if (fd_read_file(AT_FDCWD, path, CONTEXT_NAME_MAX, &text, NULL) < 0) return false;
+    if (text_read(path, CONTEXT_NAME_MAX, TEXT_STRICT, &text, NULL) < 0) return false;
     text[strcspn(text, "\n")] = 0;
     snprintf(ret, CONTEXT_NAME_MAX, "%s", text);
     return true;
@@ -102,9 +103,8 @@ int context_select(const char *name) {
 
 void context_read_list_file(const char *name, const char *list, struct strv *ret) {
     auto_free char *path = context_file_path(name, list), *text = NULL;
-    if (!path || fd_read_file(AT_FDCWD, path, LIST_BYTES, &text, NULL) < 0) return;
-    for (char *rest = text + (str_starts(text, "\xef\xbb\xbf") ? 3 : 0), *line;
-         (line = strsep(&rest, "\r\n"));)
+    if (!path || text_read(path, LIST_BYTES, TEXT_KEEP_INVALID, &text, NULL) < 0) return;
+    for (char *rest = text, *line; (line = strsep(&rest, "\r\n"));)
         if (*line) ensure(strv_add(ret, line) == 0);
 }
 

@@ -5,12 +5,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <jansson.h>
-#include <openssl/evp.h>
 
 #include "cli/core/cli.h"
 #include "enroll.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/codec/base64.h"
 #include "proto/identity/identity.h"
 #include "proto/identity/members.h"
 
@@ -38,21 +38,19 @@ int deploy_token_export(const char *dir, char **ret, struct err *err) {
     for (size_t i = 0; i < m->n_members; i++)
         ensure(json_array_append_new(addresses, json_string(m->members[i]->address)) == 0);
     auto_free char *text = need(json_dumps(all, JSON_COMPACT));
-    auto_free uint8_t *encoded = need(mem_alloc(2 * strlen(text)));
-    EVP_EncodeBlock(encoded, (const uint8_t *) text, (int) strlen(text));
-    *ret = need(mem_printf(PREFIX "%s", (const char *) encoded));
+    auto_free char *encoded = need(base64_of_text(text));
+    *ret = need(mem_printf(PREFIX "%s", encoded));
     return 0;
 }
 
 static json_t *decode(const char *token) {
     const char *start = strstr(token, PREFIX);
     if (!start) return NULL;
-    auto_free uint8_t *encoded = need(mem_zalloc(strlen(start))),
-                      *text = need(mem_zalloc(strlen(start)));
-    int n = 0;
-    for (const char *p = start + strlen(PREFIX); *p; p++)
-        if (!strchr(" \t\r\n", *p)) encoded[n++] = (uint8_t) *p;
-    return EVP_DecodeBlock(text, encoded, n) < 0 ? NULL : json_loads((const char *) text, 0, NULL);
+    const char *encoded = start + strlen(PREFIX);
+    const size_t n = strlen(encoded);
+    auto_free char *text = need(mem_zalloc(n + 1));
+    return base64_decode(encoded, n, BASE64_WRAPPED, text, n) < 0 ? NULL
+                                                                  : json_loads(text, 0, NULL);
 }
 
 int deploy_token_import(const char *token, const char *dir, struct err *err) {

@@ -11,7 +11,9 @@
 
 #include "cli/core/cli.h"
 #include "proto/base/fd.h"
+#include "proto/base/hex.h"
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "proto/identity/cert.h"
 
 static const char export_marker[] = "written by 'orlop context export'";
@@ -22,7 +24,7 @@ static char *docker_context_path(const char *name, const char *part, const char 
     unsigned char hash[SHA256_DIGEST_LENGTH];
     char hex[2 * sizeof hash + 1];
     ensure(SHA256((const unsigned char *) name, strlen(name), hash) != NULL);
-    for (size_t i = 0; i < sizeof hash; i++) snprintf(hex + 2 * i, 3, "%02x", hash[i]);
+    hex_encode(hash, sizeof hash, hex);
     if (!str_empty(own)) return need(mem_printf("%s/contexts/%s/%s%s", own, part, hex, rest));
     return need(mem_printf("%s/.docker/contexts/%s/%s%s", home ? home : "/root", part, hex, rest));
 }
@@ -90,9 +92,9 @@ int docker_context_read(const char *name, struct docker_context *ret, struct err
     ret->host = need(mem_strdup(host + strlen("tcp://")));
     for (size_t i = 0; i < array_len(parts); i++) {
         auto_free char *path = docker_context_path(name, "tls", parts[i].file);
-        int r = fd_read_file(AT_FDCWD, path, (size_t) CERT_PEM_MAX * 8, parts[i].text, NULL);
+        int r = text_read(path, (size_t) CERT_PEM_MAX * 8, TEXT_KEEP_INVALID, parts[i].text, err);
         if (r < 0)
-            return err_set(err, r, "cannot read the certificates of Docker's context %s", name);
+            return err_wrap(err, r, "cannot read the certificates of Docker's context %s", name);
     }
     return 0;
 }

@@ -9,6 +9,7 @@
 
 #include "load.h"
 #include "manifest.h"
+#include "proto/base/timespan.h"
 #include "sops.h"
 
 const char *cf_image_name(struct compose_project *c, const char *service, const struct cf_node *n) {
@@ -270,23 +271,9 @@ int compose_build_of(struct compose_project *c, const char *service,
 
 /* Parses a duration such as "1w2d12h". Returns 0 if it is invalid. */
 static uint64_t parse_duration_ms(const char *s) {
-    static const struct {
-        char letter;
-        uint64_t ms;
-    } units[] = {{'w', 604800000}, {'d', 86400000}, {'h', 3600000}, {'m', 60000}, {'s', 1000}};
-    uint64_t sum = 0;
-    while (*s) {
-        uint64_t n = 0;
-        size_t u = 0;
-        if (*s < '0' || *s > '9') return 0;
-        for (; *s >= '0' && *s <= '9'; s++)
-            n = n < 1000000 ? n * 10 + (uint64_t) (*s - '0') : n; /* saturates */
-        while (u < array_len(units) && units[u].letter != *s) u++;
-        if (u == array_len(units)) return 0;
-        sum += n * units[u].ms;
-        s++;
-    }
-    return sum;
+    int64_t ns = 0;
+    if (timespan_parse(s, &ns, NULL) == -ERANGE) ns = INT64_MAX;
+    return ns > 0 ? (uint64_t) ns / 1000000 : 0;
 }
 
 struct compose_pull compose_pull_of(const struct compose_project *c, const char *service) {

@@ -32,8 +32,6 @@ enum {
     CF_STEPS = 300, /* components of a key path */
 };
 
-#define CF_BOM "\xEF\xBB\xBF"
-
 enum cf_kind {
     CF_NULL = 1,
     CF_BOOL,
@@ -98,6 +96,7 @@ struct cf_file {
     bool private;  /* an env file: messages show none of its lines */
     bool secret;   /* encrypted or stored: messages show no part of a value either */
     bool optional; /* an env file that may be absent */
+    bool had_bom;  /* the UTF-8 byte order mark, which TEXT no longer has */
 };
 
 struct cf_stored_file {
@@ -282,6 +281,8 @@ int64_t cf_file_read(struct compose_project *c, const char *path, const char *sh
                      const char *base, const struct cf_node *at);
 int64_t cf_file_of_text(struct compose_project *c, const char *path, const char *base,
                         const char *text, size_t len);
+/* Converts the text of FILE to UTF-8, as cf_file_read does. Returns FILE, or -1 after an issue at AT. */
+int64_t cf_file_decode(struct compose_project *c, int64_t file, const struct cf_node *at);
 const struct cf_file *cf_file(const struct compose_project *c, uint32_t file);
 
 /* frozen_files.c: tests whether PATH is frozen, reads through c->held, and records the mounts of MODEL (before profiles

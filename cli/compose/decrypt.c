@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cf.h"
+#include "proto/base/text.h"
 #include "sops.h"
 
 /* Git may have checked the file out with CRLF, which is never part of an encrypted value. */
@@ -17,8 +18,7 @@ static char *without_crlf(struct compose_project *c, const char *data, size_t le
 char *cf_decrypt(struct compose_project *c, const char *name, const char *data, size_t *len,
                  bool as_json, const struct cf_node *at) {
     const char *whole = without_crlf(c, data, *len);
-    const char *text = whole + (str_starts(whole, CF_BOM) ? strlen(CF_BOM) : 0),
-               *type = sops_detect_format(name, text);
+    const char *text = text_skip_bom(whole), *type = sops_detect_format(name, text);
     const char *output = as_json ? "json" : type;
     struct err err = {0};
     char *plain = NULL;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cf.h"
+#include "proto/base/text.h"
 
 struct dotenv {
     struct compose_project *c;
@@ -216,7 +217,7 @@ bool cf_dotenv_parse(struct compose_project *c, uint32_t file, const char *text,
                      const struct cf_env *env, bool is_raw, struct cf_node *vars) {
     struct dotenv d = {c, file, 1, cf_env_append(c, env, vars), vars, text, text + len};
     if (memchr(text, '\0', len)) return bad(&d, "a NUL byte");
-    if (str_starts(text, CF_BOM)) d.p += strlen(CF_BOM);
+    d.p = text_skip_bom(text); /* SOPS keeps the mark in decrypted text */
     while (statement(&d))
         if (!entry(&d, is_raw)) return false;
     return true;

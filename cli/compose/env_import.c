@@ -27,8 +27,7 @@ static void reject_changed_values(struct compose_project *c) {
 
 static int64_t open_upload(struct compose_project *c, const struct compose_env_files *from) {
     const int64_t file = cf_file_of_text(c, "the file", ".", from->upload, from->upload_len);
-    if (text_from_utf16(&c->files[file]->text, &c->files[file]->len) < 0) cf_no_memory(c);
-    return file;
+    return cf_file_decode(c, file, NULL);
 }
 
 static void parse_file(struct compose_project *c, int64_t file, struct cf_node *vars) {

@@ -69,6 +69,16 @@ void cf_refuse_sent_path(struct compose_project *c, const struct cf_node *at, co
                  "uploaded files cannot be mounted: use `configs`, a volume, or an absolute path");
 }
 
+int64_t cf_file_decode(struct compose_project *c, int64_t file, const struct cf_node *at) {
+    struct cf_file *f = c->files[file];
+    struct err err = {0};
+    f->had_bom = text_skip_bom(f->text) != f->text;
+    const int r = text_decode(&f->text, &f->len, TEXT_KEEP_INVALID, &err);
+    if (r == -ENOMEM) cf_no_memory(c);
+    if (r < 0) cf_issue(c, at, "io", "cannot read %s: %s", f->path, err.text);
+    return r < 0 ? -1 : file;
+}
+
 int64_t cf_file_read(struct compose_project *c, const char *path, const char *shown,
                      const char *base, const struct cf_node *at) {
     if (c->n_files == CF_FILES) {
@@ -92,11 +102,7 @@ int64_t cf_file_read(struct compose_project *c, const char *path, const char *sh
                                  &c->files[number]->len);
     if (r == 0 && c->sent)
         cf_charge(c, c->files[number]->len); /* one may be read a thousand times */
-    if (r == 0) {
-        if (text_from_utf16(&c->files[number]->text, &c->files[number]->len) == -ENOMEM)
-            cf_no_memory(c);
-        return number;
-    }
+    if (r == 0) return cf_file_decode(c, number, at);
     c->n_files--;
     if (r == -EFBIG)
         cf_issue(c, at, "yaml-size", "%s is larger than %d MiB", shown, CF_FILE_BYTES >> 20);

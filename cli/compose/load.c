@@ -90,6 +90,7 @@ static bool add_more(struct compose_project *c, struct cf_node *paths, struct cf
     static const char name[] = COMPOSE_MORE;
     const char *text = c->options->more;
     int64_t file = text ? cf_file_of_text(c, name, ".", text, strlen(text)) : 0;
+    if (file > 0) file = cf_file_decode(c, file, NULL);
     if (!text || file < 0) return file == 0;
     c->files[file]->env = &c->env;
     struct cf_node *documents = cf_new(c, CF_SEQ, NULL);

@@ -7,6 +7,7 @@
 
 #include "load.h"
 #include "manifest.h"
+#include "proto/base/hex.h"
 #include "proto/model/template.h"
 
 enum { CONTENT_MAX = 500 << 10 };
@@ -18,7 +19,7 @@ static void digest(struct cf_manifest *m, Orlop__Content *o) {
     if (EVP_Digest(o->data.data, o->data.len, sum, &len, EVP_sha256(), NULL) != 1)
         cf_no_memory(m->c);
     memcpy(text, "sha256:", 7);
-    for (size_t i = 0; i < sizeof sum; i++) snprintf(text + 7 + i * 2, 3, "%02x", sum[i]);
+    hex_encode(sum, sizeof sum, text + 7);
     o->digest = text;
 }
 

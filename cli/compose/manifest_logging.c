@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "manifest.h"
+#include "proto/base/timespan.h"
 #include "proto/model/logging.h"
 #include "proto/validate/check.h"
 
@@ -84,7 +85,7 @@ static void retention(struct cf_manifest *m, Orlop__Logging *l, const struct cf_
     if (str_ends(v->s, "d") &&
         str_to_u32(cf_strndup(m->c, v->s, strlen(v->s) - 1), UINT32_MAX, &days) == 0)
         ms = (int64_t) days * LOGGING_DAY_MS;
-    else if (!cf_parse_duration(v->s, &ns) && ns >= 0)
+    else if (timespan_parse(v->s, &ns, NULL) == 0 && ns >= 0)
         ms = ns / 1000000;
     l->has_retention = ms >= 0 && ms <= (int64_t) LOGGING_RETENTION_DAYS_MAX * LOGGING_DAY_MS;
     if (l->has_retention)

@@ -4,6 +4,7 @@
 
 #include "manifest.h"
 #include "proto/base/subpath.h"
+#include "proto/base/timespan.h"
 #include "proto/model/schedule.h"
 
 enum { KEEP_DAY_MS = 24 * 3600 * 1000 };
@@ -25,7 +26,7 @@ static bool parse_retention(struct cf_manifest *m, const char *text, Orlop__Snap
     if (str_ends(text, "d") &&
         str_to_u32(cf_strndup(m->c, text, strlen(text) - 1), UINT16_MAX, &days) == 0)
         p->keep_ms = (uint64_t) days * KEEP_DAY_MS;
-    else if (!cf_parse_duration(text, &ns) && ns > 0)
+    else if (timespan_parse(text, &ns, NULL) == 0 && ns > 0)
         p->keep_ms = (uint64_t) ns / 1000000;
     return p->keep_ms >= 1000;
 }

@@ -7,18 +7,12 @@
 #include <string.h>
 
 #include "cf.h"
+#include "proto/base/hex.h"
 
 static bool among(const char *s, const char *const *words) {
     for (; *words; words++)
         if (str_eq(s, *words)) return true;
     return false;
-}
-
-static int digit_value(char ch) {
-    if (ch >= '0' && ch <= '9') return ch - '0';
-    if (ch >= 'a' && ch <= 'f') return ch - 'a' + 10;
-    if (ch >= 'A' && ch <= 'F') return ch - 'A' + 10;
-    return 99;
 }
 
 /* All of S in BASE; false: not such a number, or *ret_big: one beyond 64 bits. */
@@ -27,7 +21,7 @@ static bool digits(const char *s, unsigned base, uint64_t *ret, bool *ret_big) {
     if (!*s) return false;
     *ret_big = false;
     for (; *s; s++) {
-        unsigned d = (unsigned) digit_value(*s);
+        unsigned d = (unsigned) hex_digit(*s);
         if (d >= base) return false;
         if (v > (UINT64_MAX - d) / base) *ret_big = true;
         v = v * base + d;

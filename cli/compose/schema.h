@@ -160,7 +160,6 @@ const char *cf_id_device(struct compose_project *c, const struct cf_node *n);
 const char *cf_id_path(struct compose_project *c, const struct cf_node *n);
 
 /* Parsers for short syntax. They return NULL or an error message. */
-const char *cf_parse_duration(const char *s, int64_t *ret_ns);
 const char *cf_parse_size(const char *s, int64_t *ret_bytes);
 bool cf_parse_bool(const char *s, bool *ret);
 bool cf_parse_int(const char *s, int64_t *ret); /* decimal with a sign */

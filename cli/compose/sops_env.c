@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cf.h"
+#include "proto/base/text.h"
 #include "sops.h"
 
 enum { NAMES_SHOWN = 10 };
@@ -30,16 +31,24 @@ static int64_t flatten_json_to_env_pairs(const char *json, char *to) {
 }
 
 static const char *variable_name(const char *key) {
-    const char *name = key + (str_starts(key, CF_BOM) ? strlen(CF_BOM) : 0);
+    const char *name = text_skip_bom(key);
     return name + (str_starts(name, "export ") ? strlen("export ") : 0);
+}
+
+/* SOPS authenticates a byte order mark as part of the first name, so it gets the mark back. */
+static const char *decrypt_env_file(struct compose_project *c, const struct cf_node *at,
+                                    bool as_json, size_t *ret_len) {
+    const struct cf_file *f = cf_file(c, at->file);
+    const char *text = f->had_bom ? cf_printf(c, TEXT_BOM "%s", f->text) : f->text;
+    *ret_len = strlen(text);
+    return cf_decrypt(c, f->path, text, ret_len, as_json, at);
 }
 
 /* Values are taken as `sops exec-env` passes them: quotes, '#' and '$' are part of them. */
 static bool read_literally(struct compose_project *c, const struct cf_node *at,
                            struct cf_node *vars) {
-    const struct cf_file *f = cf_file(c, at->file);
-    size_t len = f->len;
-    const char *json = cf_decrypt(c, f->path, f->text, &len, true, at);
+    size_t len;
+    const char *json = decrypt_env_file(c, at, true, &len);
     if (!json) return false;
     char *pairs = cf_alloc(c, len + 64);
     int64_t n = flatten_json_to_env_pairs(json, pairs);
@@ -130,8 +139,8 @@ bool cf_dotenv_load_encrypted(struct compose_project *c, uint32_t file, const st
     if (!str_eq(sops_detect_format(f->path, f->text), "dotenv"))
         return read_literally(c, &at, vars);
 
-    size_t len = f->len;
-    const char *plain = cf_decrypt(c, f->path, f->text, &len, false, &at);
+    size_t len;
+    const char *plain = decrypt_env_file(c, &at, false, &len);
     if (!plain) return false;
 
     if (c->sops_values == COMPOSE_SOPS_LITERAL) {

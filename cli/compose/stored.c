@@ -58,10 +58,8 @@ int64_t cf_stored_open_env_file(struct compose_project *c, const struct cf_store
         cf_issue(c, at, "io", "more than %d files in one project", CF_FILES);
         return -1;
     }
-    struct cf_file *f = c->files[number];
-    f->secret = true;
-    if (text_from_utf16(&f->text, &f->len) < 0) cf_no_memory(c);
-    return number;
+    c->files[number]->secret = true;
+    return cf_file_decode(c, number, at);
 }
 
 const struct cf_node *cf_stored_additions_to(struct compose_project *c, const char *path) {

@@ -3,6 +3,7 @@
  * because it might restrict access. */
 #include "manifest_route_options.h"
 #include "proto/base/mem.h"
+#include "proto/base/timespan.h"
 #include "traefik_labels.h"
 
 enum { MIDDLEWARES_MAX = 32 }; /* of one router, including chains, which may form a cycle */
@@ -94,7 +95,7 @@ static const char *translate_rate_limit(struct middleware *w) {
     if (!period[strspn(period, "0123456789")]) period = cf_printf(w->m->c, "%ss", period);
     if (str_to_u32(take_text(w, "average", "0"), UINT32_MAX, &limit->requests) < 0 ||
         str_to_u32(take_text(w, "burst", "1"), UINT32_MAX, &limit->burst) < 0 ||
-        cf_parse_duration(period, &ns) || ns < 0 || ns / 1000000 > UINT32_MAX)
+        timespan_parse(period, &ns, NULL) < 0 || ns < 0 || ns / 1000000 > UINT32_MAX)
         return "has an invalid average, burst or period";
     limit->period_ms = (uint32_t) (ns / 1000000);
     if (!limit->burst) limit->burst = 1;

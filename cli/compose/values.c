@@ -8,83 +8,19 @@
 #include <string.h>
 #include <strings.h>
 
+#include "proto/base/timespan.h"
 #include "schema.h"
 
 /* ---- durations ---- */
-
-static const struct {
-    const char *name;
-    uint64_t ns;
-} units[] = {
-    {"ns", 1},
-    {"us", 1000},
-    {"\xC2\xB5s", 1000}, /* the micro sign, and the Greek letter */
-    {"\xCE\xBCs", 1000},
-    {"ms", 1000000},
-    {"s", 1000000000},
-    {"m", 60000000000},
-    {"h", 3600000000000},
-    {"d", 86400000000000},
-    {"w", 604800000000000},
-};
-
-static size_t unit(const char *s, uint64_t *ret_ns) {
-    for (size_t i = 0; i < array_len(units); i++) {
-        if (!str_starts(s, units[i].name)) continue;
-        *ret_ns = units[i].ns;
-        return strlen(units[i].name);
-    }
-    return 0;
-}
-
-/* One "1.5h". NULL, or what is wrong; *s is moved behind it. */
-static const char *duration_part(const char **s, uint64_t *total) {
-    const char *p = *s;
-    uint64_t whole = 0, ns, v;
-    double fraction = 0, scale = 1;
-    size_t digits = 0;
-    for (; isdigit((unsigned char) *p); p++, digits++)
-        if (ckd_mul(&whole, whole, 10) || ckd_add(&whole, whole, (uint64_t) (*p - '0')))
-            return "out of range";
-    if (*p == '.')
-        for (p++; isdigit((unsigned char) *p); p++, digits++) {
-            fraction = fraction * 10 + (*p - '0');
-            scale *= 10;
-        }
-    if (!digits) return "a number is missing";
-    size_t len = unit(p, &ns);
-    if (!len || isalpha((unsigned char) p[len])) return *p ? "unknown unit" : "missing unit";
-    if (ckd_mul(&v, whole, ns)) return "out of range";
-    if (isfinite(scale)) v += (uint64_t) (fraction * ((double) ns / scale));
-    if (ckd_add(total, *total, v) || *total > (uint64_t) INT64_MAX) return "out of range";
-    *s = p + len;
-    return NULL;
-}
-
-const char *cf_parse_duration(const char *s, int64_t *ret) {
-    bool negative = *s == '-';
-    if (*s == '-' || *s == '+') s++;
-    uint64_t total = 0;
-    if (str_eq(s, "0")) {
-        *ret = 0;
-        return NULL;
-    }
-    do {
-        const char *wrong = duration_part(&s, &total);
-        if (wrong) return wrong;
-    } while (*s);
-    *ret = negative ? -(int64_t) total : (int64_t) total;
-    return NULL;
-}
 
 struct cf_node *cf_canon_duration(struct compose_project *c, const struct cf_node *n,
                                   const struct cf_key *k) {
     (void) k;
     int64_t ns;
-    const char *wrong = cf_parse_duration(n->s, &ns);
-    if (wrong) {
+    struct err err = {0};
+    if (timespan_parse(n->s, &ns, &err) < 0) {
         cf_issue(c, n, "duration", "invalid duration \"%.60s\": %s; write for example 1m30s", n->s,
-                 wrong);
+                 err.text);
         return NULL;
     }
     struct cf_node *v = cf_new_int(c, ns, n);

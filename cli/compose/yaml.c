@@ -289,14 +289,10 @@ static void on_event(struct reader *r, const yaml_event_t *e) {
 
 /* ---- the parser's own errors ---- */
 
-static size_t bom_length(const struct cf_file *f) {
-    return f->len >= 3 && memcmp(f->text, "\xEF\xBB\xBF", 3) == 0 ? 3 : 0;
-}
-
 /* libyaml gives a byte offset here, not a mark. */
 static void reader_error(struct reader *r, const struct cf_file *f, const yaml_parser_t *p) {
     uint32_t line = 1, column = 1;
-    size_t stop = p->problem_offset + bom_length(f);
+    size_t stop = p->problem_offset;
     if (stop > f->len) stop = f->len;
     /* A trailing byte is the fault of the character that began before it. */
     if (strstr(p->problem, "trailing"))
@@ -381,7 +377,6 @@ bool cf_yaml_read(struct compose_project *c, uint32_t file, struct cf_node *seq)
     if (!yaml_parser_initialize(&c->parser)) cf_no_memory(c);
     c->parsing = true;
     yaml_parser_set_encoding(&c->parser, YAML_UTF8_ENCODING);
-    r->given = bom_length(f);
     yaml_parser_set_input(&c->parser, give_text, r);
     read_events(r, f, seq);
     yaml_parser_delete(&c->parser);

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Parses and formats durations and timestamps. Thread-safe. */
+/* Durations and timestamps as the command line reads and prints them. Thread-safe. */
 #ifndef ORLOP_CLI_CORE_DURATION_H
 #define ORLOP_CLI_CORE_DURATION_H
 
 #include <stdint.h>
 
 #include "proto/base/err.h"
+#include "proto/base/timestamp.h"
 
 /* "90", "90s", "1h30m", "1.5h", "250ms", "2d" in nanoseconds. -EINVAL, -ERANGE (above 100 years).
  */
@@ -26,7 +27,7 @@ const char *duration_text(int64_t ms, char buf[static DURATION_TEXT_MAX]);
 const char *duration_exact(uint64_t ms, char buf[static DURATION_TEXT_MAX]);
 
 /* RFC 3339 in UTC with nanoseconds. */
-enum { DURATION_STAMP_MAX = 40 };
+enum { DURATION_STAMP_MAX = TIMESTAMP_MAX };
 const char *duration_stamp(int64_t unix_ns, char buf[static DURATION_STAMP_MAX]);
 
 #endif

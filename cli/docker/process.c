@@ -1,22 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "process.h"
 
-#include <time.h>
-
 #include "cli/core/cli.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
+#include "proto/base/timestamp.h"
 
 enum { DAY_MS = 86400000 };
 
 /* Like ps(1): the time for a process younger than a day, otherwise the date. */
 json_t *docker_format_start_time(int64_t unix_ms) {
-    char text[16] = "?";
-    time_t s = unix_ms / 1000;
-    struct tm tm;
+    char text[TIMESTAMP_MAX];
     bool today = clock_unix_ms() - unix_ms < DAY_MS;
-    if (localtime_r(&s, &tm)) (void) !strftime(text, sizeof text, today ? "%H:%M" : "%b%d", &tm);
-    return need(json_string(text));
+    return need(json_string(timestamp_local(unix_ms / 1000, today ? "%H:%M" : "%b%d", text)));
 }
 
 json_t *docker_format_process_time(uint64_t ms) {

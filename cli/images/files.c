@@ -12,6 +12,7 @@
 
 #include "cli/core/cli.h"
 #include "proto/base/fd.h"
+#include "proto/base/hex.h"
 #include "proto/base/map.h"
 #include "proto/base/mem.h"
 #include "proto/base/text.h"
@@ -36,18 +37,11 @@ int files_write_in_dir(const char *dir, const void *data, size_t n, struct err *
     return r < 0 ? err_set(err, r, "cannot write %s", path) : 0;
 }
 
-int files_read_text(const char *path, size_t max, char **ret) {
-    char *text;
-    size_t n;
-    int r = fd_read_file(AT_FDCWD, path, max, &text, &n);
+int files_read_text(const char *path, size_t max, char **ret, struct err *err) {
+    const int r = text_read(path, max, TEXT_KEEP_INVALID, ret, err);
     if (r < 0) return r;
-    if (text_from_utf16(&text, &n) == -ENOMEM) {
-        mem_free(text);
-        return -ENOMEM;
-    }
-    if (!strchr(text, '\n'))
-        for (char *p = text; (p = strchr(p, '\r')) != NULL;) *p = '\n';
-    *ret = text;
+    if (!strchr(*ret, '\n'))
+        for (char *p = *ret; (p = strchr(p, '\r')) != NULL;) *p = '\n';
     return 0;
 }
 
@@ -75,5 +69,5 @@ void files_sha256(const void *data, size_t n, char ret[static FILES_HEX]) {
     unsigned char sum[SHA256_DIGEST_LENGTH];
     SHA256_CTX c;
     ensure(SHA256_Init(&c) && SHA256_Update(&c, data, n) && SHA256_Final(sum, &c));
-    for (size_t i = 0; i < sizeof sum; i++) snprintf(ret + 2 * i, 3, "%02x", sum[i]);
+    hex_encode(sum, sizeof sum, ret);
 }

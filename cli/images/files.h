@@ -13,8 +13,8 @@ enum { FILES_DOCUMENT_MAX = 16 << 20, FILES_HEX = 65 };
 must_use int files_write_in_dir(const char *dir, const void *data, size_t n, struct err *err,
                                 const char *name, ...) printf_like(5, 6);
 
-/* Reads a text file (mem_free), converting UTF-16 and accepting CR line endings. -ENOENT, -EFBIG. */
-must_use int files_read_text(const char *path, size_t max, char **ret);
+/* As text_read with TEXT_KEEP_INVALID, and accepts CR line endings. */
+must_use int files_read_text(const char *path, size_t max, char **ret, struct err *err);
 
 /* Reads a build secret of at most 1 MiB. *RET is valid until PATH is read again. A pipe is read only once, and later
  * builds of this process get the same content. */

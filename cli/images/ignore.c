@@ -35,7 +35,6 @@ static char *normalize_path(const char *s, size_t n) {
 }
 
 void ignore_parse(const char *text, struct strv *ret) {
-    if (str_starts(text, "\xef\xbb\xbf")) text += 3;
     for (size_t n; *text; text += n + (text[n] == '\n')) {
         n = strcspn(text, "\n");
         const char *s = text, *end = text + n;
@@ -175,11 +174,12 @@ char *ignore_normalize_path(const char *path) {
 static int read_patterns(const char *context, const char *dockerfile, char **ret, struct err *err) {
     auto_free char *own = need(mem_printf("%s.dockerignore", dockerfile)),
                    *general = need(mem_printf("%s/.dockerignore", context));
-    int r = *dockerfile ? files_read_text(own, FILE_MAX, ret) : -ENOENT;
-    if (r == -ENOENT) r = files_read_text(general, FILE_MAX, ret);
+    struct err why = {0};
+    int r = *dockerfile ? files_read_text(own, FILE_MAX, ret, &why) : -ENOENT;
+    if (r == -ENOENT) r = files_read_text(general, FILE_MAX, ret, &why);
     if (r == -ENOENT) *ret = need(mem_strdup(""));
-    return r < 0 && r != -ENOENT ? err_set(err, r, "cannot read the .dockerignore of %s", context)
-                                 : 0;
+    if (r == 0 || r == -ENOENT) return 0;
+    return err_say(err, r, "cannot read the .dockerignore of %s: %s", context, why.text);
 }
 
 int ignore_read(const char *context, const char *dockerfile, struct strv *ret, struct err *err) {

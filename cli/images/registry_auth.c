@@ -2,13 +2,13 @@
 #include "registry_auth.h"
 
 #include <errno.h>
-#include <openssl/evp.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "cli/core/cli.h"
 #include "proto/base/mem.h"
+#include "proto/codec/base64.h"
 #include "registry_helper.h"
 
 /* Docker Hub's name in image references, and its legacy key in config.json. */
@@ -142,23 +142,14 @@ const struct registry_file *registry_auths_writable_file(const struct registry_a
 /* Decodes base64 of "user:password", which may be line-wrapped, and splits it at the first
  * colon. */
 static int decode_auth(const char *wrapped, struct registry_login *ret) {
-    const char *colon;
-    size_t n = 0;
-    auto_free char *text = need(mem_zalloc(strlen(wrapped) + 1));
-    for (const char *c = wrapped; *c; c++)
-        if (*c != '\r' && *c != '\n') text[n++] = *c;
-    if (n == 0 || n % 4) return -EBADMSG;
-    auto_free char *plain = need(mem_zalloc(n));
-    int len = EVP_DecodeBlock((unsigned char *) plain, (const unsigned char *) text, (int) n);
-    if (len < 0) return -EBADMSG;
-    for (size_t i = n; i > 0 && text[i - 1] == '=' && len > 0; i--) len--;
-    plain[len] = 0; /* len < n; some tools append NULs, which also terminate it */
-    colon = strchr(plain, ':');
+    const size_t n = strlen(wrapped);
+    auto_free char *plain = need(mem_zalloc(n + 1));
+    const ssize_t len = base64_decode(wrapped, n, BASE64_WRAPPED, plain, n);
+    const char *colon = len < 0 ? NULL : strchr(plain, ':'); /* some tools append NULs */
     if (colon)
         *ret = (struct registry_login){.user = need(mem_strndup(plain, (size_t) (colon - plain))),
                                        .secret = need(mem_strdup(colon + 1))};
     explicit_bzero(plain, n);
-    explicit_bzero(text, n);
     return colon ? 0 : -EBADMSG;
 }
 
@@ -256,11 +247,9 @@ const char *registry_auths_source_path(const struct registry_auths *a, const cha
 static json_t *encode_auth(const struct registry_login *l) {
     if (l->refresh) return need(json_pack("{s:s}", "identitytoken", l->secret));
     auto_free char *plain = need(mem_printf("%s:%s", l->user, l->secret));
-    size_t n = strlen(plain);
-    auto_free char *text = need(mem_alloc(n / 3 * 4 + 5));
-    EVP_EncodeBlock((unsigned char *) text, (const unsigned char *) plain, (int) n);
+    auto_free char *text = need(base64_of_text(plain));
     json_t *entry = need(json_pack("{s:s}", "auth", text));
-    explicit_bzero(plain, n);
+    explicit_bzero(plain, strlen(plain));
     explicit_bzero(text, strlen(text));
     return entry;
 }

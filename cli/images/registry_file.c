@@ -26,10 +26,12 @@ void registry_file_fini(struct registry_file *f) {
 void registry_file_parse(struct registry_file *f, char *path, char *text, size_t n) {
     json_error_t e;
     *f = (struct registry_file){.path = path};
-    ensure(text_to_utf8(&text, &n) >= 0);
+    const int r = text_decode(&text, &n, TEXT_REPLACE_INVALID, &f->flaw);
     bool empty = strspn(text, " \t\r\n") == n;
     json_t *doc = empty ? json_null() : json_loadb(text, n, JSON_DECODE_ANY, &e);
-    if (!doc)
+    if (r < 0)
+        (void) err_wrap(&f->flaw, r, "cannot read %s", path);
+    else if (!doc)
         (void) err_say(&f->flaw, -EBADMSG, "%s: invalid JSON at line %d, column %d", path, e.line,
                        e.column);
     else if (json_is_null(doc))

@@ -6,12 +6,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "go_template.h"
 #include "go_template_functions.h"
 #include "proto/base/map.h"
 #include "proto/base/mem.h"
+#include "proto/base/timestamp.h"
 #include "render.h"
 
 enum { KEY_MAX = 64, SHOWN_MAX = 1 << 20 };
@@ -299,12 +299,10 @@ json_t *rows_age(json_t *value, const struct field_of *of) {
 }
 
 json_t *rows_time(json_t *value, const struct field_of *of) {
-    time_t at = (time_t) (json_integer_value(value) / 1000);
-    struct tm tm;
-    char s[64] = "";
+    const int64_t at = json_integer_value(value) / 1000;
+    char s[TIMESTAMP_MAX];
     (void) of;
-    if (at && localtime_r(&at, &tm)) (void) !strftime(s, sizeof s, "%Y-%m-%d %H:%M:%S %z %Z", &tm);
-    return text(s);
+    return text(at ? timestamp_local(at, "%Y-%m-%d %H:%M:%S %z %Z", s) : "");
 }
 
 json_t *rows_bytes(json_t *value, const struct field_of *of) {

@@ -7,7 +7,7 @@ if(APPLE)
 endif()
 add_library(orlop_base STATIC ${sources})
 target_include_directories(orlop_base PUBLIC ${PROJECT_SOURCE_DIR})
-target_link_libraries(orlop_base PUBLIC orlop_options)
+target_link_libraries(orlop_base PUBLIC orlop_options $<$<PLATFORM_ID:Darwin>:iconv>)
 
 # Each line of deploy/programs becomes ROW("name", "feature", ...).
 set(table ${PROJECT_SOURCE_DIR}/deploy/programs)

@@ -62,12 +62,7 @@ ssize_t fd_read_full(int fd, void *buf, size_t n) {
     return (ssize_t) have;
 }
 
-int fd_read_file(int dirfd, const char *path, size_t max, char **ret_data, size_t *ret_len) {
-    auto_fd int fd = openat(dirfd, path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
-    /* Standard input cannot be reopened if it is a socket (Node.js) or another user's pipe (sudo -u). */
-    if (fd < 0 && (errno == ENXIO || errno == EACCES) && strcmp(path, "/dev/stdin") == 0)
-        fd = fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0);
-    if (fd < 0) return -errno;
+int fd_read_all(int fd, size_t max, char **ret_data, size_t *ret_len) {
     size_t cap = 4096, len = 0;
     auto_free char *buf = mem_alloc(cap);
     if (!buf) return -ENOMEM;
@@ -83,6 +78,14 @@ int fd_read_file(int dirfd, const char *path, size_t max, char **ret_data, size_
     *ret_data = steal_ptr(&buf);
     if (ret_len) *ret_len = len;
     return 0;
+}
+
+int fd_read_file(int dirfd, const char *path, size_t max, char **ret_data, size_t *ret_len) {
+    auto_fd int fd = openat(dirfd, path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
+    /* Standard input cannot be reopened if it is a socket (Node.js) or another user's pipe (sudo -u). */
+    if (fd < 0 && (errno == ENXIO || errno == EACCES) && strcmp(path, "/dev/stdin") == 0)
+        fd = fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0);
+    return fd < 0 ? -errno : fd_read_all(fd, max, ret_data, ret_len);
 }
 
 int fd_each_line(const char *path, void (*each)(char *line, void *ctx), void *ctx) {

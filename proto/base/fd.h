@@ -37,6 +37,8 @@ must_use ssize_t fd_read_full(int fd, void *buf, size_t n);
  * /proc files too. */
 must_use int fd_read_file(int dirfd, const char *path, size_t max, char **ret_data,
                           size_t *ret_len);
+/* The same for the rest of FD. */
+must_use int fd_read_all(int fd, size_t max, char **ret_data, size_t *ret_len);
 
 /* Calls EACH for every line, without the newline and truncated to FD_LINE_MAX. Meant for files whose size untrusted
  * users control, such as mountinfo. */

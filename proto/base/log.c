@@ -6,8 +6,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
+
+#include "clock.h"
+#include "timestamp.h"
 
 enum { LINE_MAX_BYTES = 4096 };
 
@@ -30,13 +32,10 @@ void log_event(enum log_level level, const char *ev, const char *fmt, ...) {
     if (level < threshold) return;
     int saved = errno;
     char line[LINE_MAX_BYTES];
-    struct timespec t;
-    struct tm tm;
-    clock_gettime(CLOCK_REALTIME, &t);
-    gmtime_r(&t.tv_sec, &tm);
-    size_t n = strftime(line, sizeof line, "ts=%Y-%m-%dT%H:%M:%S", &tm);
-    n += (size_t) snprintf(line + n, sizeof line - n, ".%03ldZ lvl=%s comp=%s ev=%s ",
-                           t.tv_nsec / 1000000, level_names[level], component, ev);
+    char now[TIMESTAMP_MAX];
+    size_t n =
+        (size_t) snprintf(line, sizeof line, "ts=%s lvl=%s comp=%s ev=%s ",
+                          timestamp_of_ms(clock_unix_ms(), now), level_names[level], component, ev);
     va_list ap;
     va_start(ap, fmt);
     int m = vsnprintf(line + n, sizeof line - n, fmt, ap);

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "hex.h"
 #include "mem.h"
 #include "vec.h"
 
@@ -108,19 +109,13 @@ int str_to_ipv4(const char *s, uint32_t *ret) {
     return 0;
 }
 
-static int hex(char c) {
-    const char *digits = "0123456789abcdef",
-               *at = strchr(digits, c >= 'A' && c <= 'F' ? c + 32 : c);
-    return at && c ? (int) (at - digits) : -1;
-}
-
 int str_to_mac(const char *s, uint64_t *ret) {
     uint64_t mac = 0;
     char between = 0;
     for (int i = 0; i < 6; i++, s += 3) {
-        int high = hex(s[0]), low = high < 0 ? -1 : hex(s[1]);
-        if (low < 0) return -EINVAL;
-        mac = mac << 8 | (uint64_t) (high << 4 | low);
+        uint8_t byte;
+        if (hex_decode(s, 1, &byte) < 0) return -EINVAL;
+        mac = mac << 8 | byte;
         if (i == 0) between = s[2];
         if (i < 5 ? (between != ':' && between != '-') || s[2] != between : s[2] != 0)
             return -EINVAL;

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "proto/base/hex.h"
 #include "proto/base/str.h"
 
 /* --- the head --- */
@@ -84,11 +85,6 @@ int http1_body_init(struct http1_body *b, const struct http1_head *h, bool is_re
     return 0;
 }
 
-static int hex_value(char c) {
-    if (c >= '0' && c <= '9') return c - '0';
-    return (c | 0x20) >= 'a' && (c | 0x20) <= 'f' ? (c | 0x20) - 'a' + 10 : -1;
-}
-
 static int finish_chunk_framing_line(struct http1_body *b) {
     const bool empty = !b->line_len;
     b->line_len = 0;
@@ -107,7 +103,7 @@ static int parse_chunk_framing_byte(struct http1_body *b, char c) {
     if (c == '\n') return finish_chunk_framing_line(b);
     b->line_len++;
     if (b->state != HTTP1_CHUNK_SIZE) return 0;
-    const int digit = hex_value(c);
+    const int digit = hex_digit(c);
     if (digit < 0 ? b->line_len == 1 : b->left > INT64_MAX >> 4) return -EBADMSG;
     if (digit < 0)
         b->state = HTTP1_CHUNK_EXTENSION;
@@ -134,8 +130,7 @@ bool http1_unescape(char *text) {
     for (; *text; text++, to++) {
         *to = *text;
         if (*text == '+') *to = ' ';
-        if (*text != '%' || hex_value(text[1]) < 0 || hex_value(text[2]) < 0) continue;
-        *to = (char) (hex_value(text[1]) << 4 | hex_value(text[2]));
+        if (*text != '%' || hex_decode(text + 1, 1, to) < 0) continue;
         text += 2;
         if (!*to) return false;
     }

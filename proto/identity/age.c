@@ -15,6 +15,7 @@
 #include "age_int.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/codec/base64.h"
 
 enum {
     CHUNK = 64 << 10,
@@ -47,9 +48,9 @@ static bool write_scrypt_stanza(struct buf *head, const char *passphrase, const 
     OPENSSL_cleanse(key, sizeof key);
     if (!ok) return false;
     buf_puts(head, "-> scrypt ");
-    age__put_base64(head, salt, sizeof salt);
+    base64_append(head, salt, sizeof salt, BASE64_UNPADDED);
     buf_printf(head, " %d\n", AGE_SCRYPT_LOG);
-    age__put_base64(head, sealed, sizeof sealed);
+    base64_append(head, sealed, sizeof sealed, BASE64_UNPADDED);
     return buf_putc(head, '\n') == 0;
 }
 
@@ -63,9 +64,9 @@ static bool write_x25519_stanza(struct buf *head, const uint8_t *recipient,
     OPENSSL_cleanse(key, sizeof key);
     if (!ok) return false;
     buf_puts(head, "-> X25519 ");
-    age__put_base64(head, share, sizeof share);
+    base64_append(head, share, sizeof share, BASE64_UNPADDED);
     buf_putc(head, '\n');
-    age__put_base64(head, sealed, sizeof sealed);
+    base64_append(head, sealed, sizeof sealed, BASE64_UNPADDED);
     return buf_putc(head, '\n') == 0;
 }
 
@@ -78,7 +79,7 @@ static bool put_header(struct buf *head, const struct age_keys *w, const uint8_t
     if (buf_puts(head, "---") < 0 || !age__header_mac(file_key, head->data, head->len, mac))
         return false;
     buf_putc(head, ' ');
-    age__put_base64(head, mac, sizeof mac);
+    base64_append(head, mac, sizeof mac, BASE64_UNPADDED);
     return buf_putc(head, '\n') == 0;
 }
 

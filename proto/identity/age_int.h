@@ -42,8 +42,6 @@ bool age__header_mac(const uint8_t *file_key, const char *head, size_t len,
 
 /* --- age_text.c --- */
 
-/* base64 without its padding. */
-void age__put_base64(struct buf *b, const uint8_t *data, int len);
 /* TEXT must be the canonical encoding of exactly LEN bytes. */
 bool age__get_base64(const char *text, size_t n, uint8_t *ret, size_t len);
 

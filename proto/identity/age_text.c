@@ -1,34 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <ctype.h>
 #include <errno.h>
-#include <openssl/evp.h>
 #include <string.h>
 #include <strings.h>
 
 #include "age_int.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/codec/base64.h"
 
 enum { TEXT_MAX = 80 };
 
-void age__put_base64(struct buf *b, const uint8_t *data, int len) {
-    char text[TEXT_MAX];
-    int n = EVP_EncodeBlock((unsigned char *) text, data, len);
-    while (n > 0 && text[n - 1] == '=') n--;
-    buf_add(b, text, (size_t) n);
-}
-
 bool age__get_base64(const char *text, size_t n, uint8_t *ret, size_t len) {
-    char padded[TEXT_MAX] = "", reencoded[TEXT_MAX];
-    uint8_t out[TEXT_MAX];
-    if (n != (len * 4 + 2) / 3 || n + 3 >= sizeof padded) return false;
-    memcpy(padded, text, n);
-    for (size_t i = n; i % 4; i++) padded[i] = '=';
-    if (EVP_DecodeBlock(out, (const unsigned char *) padded, (int) ((n + 3) / 4 * 4)) < 0)
+    char canonical[TEXT_MAX];
+    if (BASE64_SIZE(len) > sizeof canonical ||
+        base64_decode(text, n, BASE64_UNPADDED, ret, len) != (ssize_t) len)
         return false;
-    (void) EVP_EncodeBlock((unsigned char *) reencoded, out, (int) len);
-    memcpy(ret, out, len);
-    return str_eq(padded, reencoded);
+    base64_encode(ret, len, BASE64_UNPADDED, canonical);
+    return strlen(canonical) == n && memcmp(canonical, text, n) == 0;
 }
 
 /* Keys are in Bech32 (BIP 173): 5 bits per character, and a six-character checksum. */

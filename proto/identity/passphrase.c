@@ -9,8 +9,6 @@
 #include "proto/base/text.h"
 #include "proto/identity/age.h"
 
-#define UTF8_BOM "\xef\xbb\xbf"
-
 void passphrase_wipe(struct passphrase *p) {
     explicit_bzero(p, sizeof *p);
 }
@@ -60,15 +58,15 @@ void passphrase_parse(const char *data, size_t n, struct passphrase *ret) {
     size_t len = n;
     auto_free char *text = mem_zalloc(n + 1);
     if (text) memcpy(text, data, n);
-    int r = text ? text_to_utf8(&text, &len) : -ENOMEM;
+    int r = text ? text_decode(&text, &len, TEXT_REPLACE_INVALID, NULL) : -ENOMEM;
     if (r >= 0) extract_first_line(text, len, ret);
     if (text) explicit_bzero(text, len);
-    if (r < 0)
+    if (r == -ENOMEM)
         ret->defect = "cannot be decoded: out of memory";
     else if (!has_utf16_bom(ret->raw) && memchr(data, 0, n))
         ret->defect = "has a NUL byte, so it is binary data or UTF-16 without a byte order mark; "
                       "save it as UTF-8 text";
-    else if (r > 0)
+    else if (r != 0)
         ret->defect = "is not valid UTF-8 or UTF-16; save it as UTF-8 text";
 }
 
@@ -88,13 +86,15 @@ int passphrase_decrypt(const struct passphrase *p, const uint8_t *data, size_t l
     /* The last two forms are for users who kept the text but not the file. The start of a UTF-16 file
      * is not guessed like that: anyone could forge a backup that every passphrase opens. */
     const char *const forms[][2] = {
-        {p->text, ""}, {p->raw, ""}, {UTF8_BOM, p->text}, {p->text, " "}};
-    char key[PASSPHRASE_MAX + sizeof UTF8_BOM];
+        {p->text, ""}, {p->raw, ""}, {TEXT_BOM, p->text}, {p->text, " "}};
+    char key[PASSPHRASE_MAX + sizeof TEXT_BOM];
     struct err why = {0};
     int r = -EACCES;
     for (size_t i = 0; r == -EACCES && i < array_len(forms); i++) {
         snprintf(key, sizeof key, "%s%s", forms[i][0], forms[i][1]);
         if (i && (!*key || str_eq(key, p->text))) continue;
+        /* The other forms of an undecodable file would be the same for every such file. */
+        if (!*p->text && *p->raw && !str_eq(key, p->raw)) continue;
         r = age_decrypt(data, len, &(struct age_keys){.passphrase = key}, ret, ret_len, &why);
     }
     if (r == 0 && has_utf16_bom(key)) r = PASSPHRASE_TRUNCATED;

@@ -9,6 +9,7 @@
 
 #include "openssl.h"
 #include "proto/base/mem.h"
+#include "proto/codec/base64.h"
 #include "proto/validate/route.h"
 
 enum { SECURITY_BITS_MIN = 112, RSA_BITS_MAX = 4096, COORDINATE_BYTES = 32 };
@@ -217,11 +218,7 @@ int route_cert_check_key(const void *pem, size_t len, struct err *err) {
 }
 
 const char *route_cert_format_time(int64_t unix_s, char buf[static ROUTE_CERT_TIME_MAX]) {
-    struct tm tm;
-    const time_t t = (time_t) unix_s;
-    *buf = 0;
-    if (gmtime_r(&t, &tm)) (void) strftime(buf, ROUTE_CERT_TIME_MAX, "%Y-%m-%d %H:%M UTC", &tm);
-    return buf;
+    return timestamp_utc(unix_s, "%Y-%m-%d %H:%M UTC", buf);
 }
 
 static int check_validity(const X509 *x, const char *what, int64_t now_s, struct err *err) {
@@ -290,10 +287,11 @@ void route_cert_acme_renewal_id(const void *pem, size_t len, char ret[static ROU
     struct buf id;
     buf_init(&id, ROUTE_CERT_ID_MAX - 1);
     if (n > 2) {
-        route_cert_base64url(&id, ASN1_STRING_get0_data(key_id),
-                             (size_t) ASN1_STRING_length(key_id));
+        base64_append(&id, ASN1_STRING_get0_data(key_id), (size_t) ASN1_STRING_length(key_id),
+                      BASE64_JOSE);
         buf_putc(&id, '.');
-        route_cert_base64url(&id, serial + 2, (size_t) n - 2); /* DER without tag and length */
+        base64_append(&id, serial + 2, (size_t) n - 2,
+                      BASE64_JOSE); /* DER without tag and length */
     }
     snprintf(ret, ROUTE_CERT_ID_MAX, "%s", buf_error(&id) ? "" : buf_str(&id));
     buf_fini(&id);
@@ -341,24 +339,12 @@ int route_cert_check_root(const char *pem, struct err *err) {
     return x ? 0 : err_say(err, -EINVAL, "no PEM certificate found");
 }
 
-void route_cert_base64url(struct buf *out, const void *data, size_t len) {
-    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-    const uint8_t *bytes = data;
-    uint32_t bits = 0;
-    unsigned have = 0;
-    for (size_t i = 0; i < len; i++) {
-        bits = (bits & 0xff) << 8 | bytes[i];
-        for (have += 8; have >= 6; have -= 6) buf_putc(out, digits[bits >> (have - 6) & 63]);
-    }
-    if (have) buf_putc(out, digits[bits << (6 - have) & 63]);
-}
-
 static bool add_coordinate(struct buf *out, const EVP_PKEY *k, const char *name) {
     uint8_t bytes[COORDINATE_BYTES];
     BIGNUM *n = NULL;
     bool ok = EVP_PKEY_get_bn_param(k, name, &n) == 1 && BN_bn2binpad(n, bytes, sizeof bytes) > 0;
     BN_free(n);
-    if (ok) route_cert_base64url(out, bytes, sizeof bytes);
+    if (ok) base64_append(out, bytes, sizeof bytes, BASE64_JOSE);
     return ok;
 }
 
@@ -378,7 +364,7 @@ int route_cert_acme_account_jwk(const char *key, char jwk[static ROUTE_CERT_JWK_
     ok = ok && EVP_Digest(b.data, b.len, digest, &n, EVP_sha256(), NULL) == 1;
     snprintf(jwk, ROUTE_CERT_JWK_MAX, "%s", buf_str(&b));
     buf_reset(&b);
-    route_cert_base64url(&b, digest, n);
+    base64_append(&b, digest, n, BASE64_JOSE);
     snprintf(thumbprint, ROUTE_CERT_THUMBPRINT_MAX, "%s", buf_str(&b));
     ok = ok && !buf_error(&b);
     buf_fini(&b);

@@ -8,12 +8,13 @@
 
 #include "proto/base/buf.h"
 #include "proto/base/err.h"
+#include "proto/base/timestamp.h"
 
 enum {
     ROUTE_CERT_JWK_MAX = 160,
     ROUTE_CERT_THUMBPRINT_MAX = 44,
     ROUTE_CERT_ID_MAX = 160,
-    ROUTE_CERT_TIME_MAX = 32,
+    ROUTE_CERT_TIME_MAX = TIMESTAMP_MAX,
 };
 
 /* A certificate's validity period, in Unix seconds. */
@@ -45,8 +46,6 @@ const char *route_cert_format_time(int64_t unix_s, char buf[static ROUTE_CERT_TI
 /* Checks that PEM has a certificate and no private key. */
 must_use int route_cert_check_root(const char *pem, struct err *err);
 
-/* Omits padding, as JOSE requires. */
-void route_cert_base64url(struct buf *out, const void *data, size_t len);
 /* Computes the public JWK (RFC 7517) and its thumbprint (RFC 7638) of KEY, an EC P-256 key in PEM. */
 must_use int route_cert_acme_account_jwk(const char *key, char jwk[static ROUTE_CERT_JWK_MAX],
                                          char thumbprint[static ROUTE_CERT_THUMBPRINT_MAX],

@@ -6,7 +6,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "proto/base/hex.h"
 #include "proto/base/str.h"
+#include "proto/base/text.h"
 #include "proto/platform/os.h"
 
 static const char prefix[] = "orlop-";
@@ -16,34 +18,23 @@ int token_generate_secret(struct token *t, struct err *err) {
     return err_set(err, -EIO, "cannot generate a token");
 }
 
-static char *put_hex(char *p, const uint8_t *bytes, size_t n) {
-    for (size_t i = 0; i < n; i++) p += snprintf(p, 3, "%02x", bytes[i]);
-    return p;
-}
-
 /* Parses N bytes from lower-case hex. Returns the end, or NULL if the text is invalid. */
 static const char *parse_hex(const char *p, uint8_t *bytes, size_t n) {
-    static const char digits[] = "0123456789abcdef";
-    for (size_t i = 0; i < 2 * n; i++, p++) {
-        const char *d = *p ? strchr(digits, *p) : NULL;
-        if (!d) return NULL;
-        bytes[i / 2] = (uint8_t) (bytes[i / 2] << 4 | (d - digits));
-    }
-    return p;
+    const bool is_valid = strspn(p, "0123456789abcdef") >= 2 * n && hex_decode(p, n, bytes) == 0;
+    return is_valid ? p + 2 * n : NULL;
 }
 
 void token_format(const struct token *t, char ret[static TOKEN_TEXT_MAX]) {
     char *p = ret + snprintf(ret, TOKEN_TEXT_MAX, "%s", prefix);
-    p = put_hex(p, t->pin, sizeof t->pin);
+    p += strlen(hex_encode(t->pin, sizeof t->pin, p));
     *p++ = '-';
-    (void) put_hex(p, t->secret, sizeof t->secret);
+    hex_encode(t->secret, sizeof t->secret, p);
 }
 
 /* Files, email and terminals can add spaces and line breaks to a token. */
 static void strip_whitespace(const char *text, char ret[static TOKEN_TEXT_MAX]) {
     size_t n = 0;
-    if (str_starts(text, "\xef\xbb\xbf")) text += 3; /* a byte order mark */
-    for (; *text && n + 1 < TOKEN_TEXT_MAX; text++)
+    for (text = text_skip_bom(text); *text && n + 1 < TOKEN_TEXT_MAX; text++)
         if (!strchr(" \t\r\n", *text)) ret[n++] = *text;
     ret[n] = 0;
 }
@@ -67,15 +58,14 @@ void token_hash(const uint8_t secret[static TOKEN_SECRET_LEN], uint8_t ret[stati
 }
 
 const char *token_id(const uint8_t hash[static TOKEN_HASH_LEN], char buf[static TOKEN_ID_MAX]) {
-    *put_hex(buf, hash, (TOKEN_ID_MAX - 1) / 2) = 0;
-    return buf;
+    return hex_encode(hash, (TOKEN_ID_MAX - 1) / 2, buf);
 }
 
 static const char api_prefix[] = TOKEN_API_PREFIX;
 
 void token_api_format(const uint8_t secret[static TOKEN_SECRET_LEN],
                       char ret[static TOKEN_TEXT_MAX]) {
-    (void) put_hex(ret + snprintf(ret, TOKEN_TEXT_MAX, "%s", api_prefix), secret, TOKEN_SECRET_LEN);
+    hex_encode(secret, TOKEN_SECRET_LEN, stpcpy(ret, api_prefix));
 }
 
 int token_api_parse(const char *text, uint8_t ret[static TOKEN_SECRET_LEN]) {

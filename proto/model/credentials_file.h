@@ -7,7 +7,7 @@
 #include "proto/base/err.h"
 
 struct credentials_file {
-    char *rest;    /* the result of text_to_utf8, which is modified in place */
+    char *rest;    /* the result of text_read, which is modified in place */
     unsigned line; /* of the last pair or error */
 };
 

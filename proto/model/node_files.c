@@ -11,6 +11,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/base/text.h"
 
 static int remove_file(const char *path) {
     return unlink(path) < 0 && errno != ENOENT ? -errno : 0;
@@ -45,16 +46,14 @@ int node_endpoint_save(const char *dir, const struct node_nat *nat, struct err *
 }
 
 struct node_nat node_endpoint_load(const char *dir) {
-    static const char bom[] = "\xef\xbb\xbf";
     const struct node_nat none = {0};
     struct node_nat nat;
     char path[PATHS_FULL_MAX + 16];
     auto_free char *text = NULL;
     snprintf(path, sizeof path, "%s/endpoint", dir);
-    if (fd_read_file(AT_FDCWD, path, NODE_PATH_ENDPOINT_MAX, &text, NULL) < 0) return none;
+    if (text_read(path, NODE_PATH_ENDPOINT_MAX, TEXT_KEEP_INVALID, &text, NULL) < 0) return none;
     text[strcspn(text, " \r\n")] = 0;
-    const char *start = str_starts(text, bom) ? text + strlen(bom) : text;
-    return node_endpoint_parse(start, &nat) < 0 ? none : nat;
+    return node_endpoint_parse(text, &nat) < 0 ? none : nat;
 }
 
 /* Not synced: the agent calls this on its event loop, and the runtime directory does not outlive a boot. */

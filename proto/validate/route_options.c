@@ -8,6 +8,7 @@
 #include "proto/base/cidr.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/base/text.h"
 #include "route_regex.h"
 
 #define ALPHANUMERIC "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
@@ -120,7 +121,7 @@ int route_parse_htpasswd(ProtobufCBinaryData file, void (*visit)(void *ctx, cons
         return err_say(err, -EINVAL, "the file exceeds %d KiB", ROUTE_USERS_MAX >> 10);
     if (file.len) memcpy(text, file.data, file.len);
     if (strlen(text) != file.len) return err_say(err, -EINVAL, "the file is not UTF-8 text");
-    if (str_starts(rest, "\xef\xbb\xbf")) rest += 3;
+    rest += text_skip_bom(rest) - rest;
     for (size_t number = 1; rest; number++) {
         char *line = strsep(&rest, "\n");
         line += strspn(line, " \t");

@@ -6,6 +6,7 @@
 #include "check.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/base/text.h"
 #include "proto/codec/arena.h"
 
 #define WORD "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
@@ -80,7 +81,7 @@ int snap_bucket_parse(struct arena *a, const uint8_t *data, size_t len, Orlop__B
     char *rest = arena_strndup(a, len ? (const char *) data : "", len);
     if (!rest) return err_set(err, -ENOMEM, "cannot read it");
     if (!str_is_utf8(rest, len)) return err_say(err, -EINVAL, "it is not UTF-8 text");
-    if (str_starts(rest, "\xef\xbb\xbf")) rest += 3; /* a byte order mark */
+    rest += text_skip_bom(rest) - rest;
     for (unsigned number = 1; rest; number++) {
         char *line = trim_blanks(strsep(&rest, "\n"));
         size_t k = 0;

@@ -8,6 +8,8 @@
 #include "proto/base/backoff.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
+#include "proto/base/timestamp.h"
+#include "proto/codec/base64.h"
 #include "proto/identity/openssl.h"
 #include "proto/identity/route_cert.h"
 #include "runtime/fetch/acme_client.h"
@@ -143,7 +145,7 @@ static bool write_signing_request(const char *pem, const char *host, struct buf 
               X509_REQ_add_extensions(q, all) == 1 && X509_REQ_set_pubkey(q, key) == 1 &&
               X509_REQ_sign(q, key, EVP_sha256()) > 0;
     int n = ok ? i2d_X509_REQ(q, &der) : -1;
-    if (n > 0) route_cert_base64url(out, der, (size_t) n);
+    if (n > 0) base64_append(out, der, (size_t) n, BASE64_JOSE);
     OPENSSL_free(der);
     X509_EXTENSION_free(e);
     sk_X509_EXTENSION_pop_free(all, X509_EXTENSION_free);
@@ -198,10 +200,8 @@ static bool order_certificate(struct acme_client *t, const json_t *directory, in
 
 /* Returns Unix seconds, or 0. */
 static int64_t parse_rfc3339(const char *text) {
-    struct tm tm = {0}, zone = {0};
-    const char *rest = text ? strptime(text, "%Y-%m-%dT%H:%M:%S", &tm) : NULL;
-    if (rest) rest = strptime(rest + strspn(rest, ".0123456789"), "%z", &zone);
-    return rest && !*rest ? (int64_t) timegm(&tm) - zone.tm_gmtoff : 0;
+    int64_t ms;
+    return timestamp_parse_ms(text, &ms) == 0 ? ms / 1000 : 0;
 }
 
 static bool fetch_renewal_window(struct acme_client *t, const json_t *directory,

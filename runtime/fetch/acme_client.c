@@ -10,6 +10,7 @@
 #include "proto/base/backoff.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
+#include "proto/codec/base64.h"
 #include "proto/identity/openssl.h"
 #include "proto/identity/route_cert.h"
 #include "runtime/fetch/trust.h"
@@ -171,7 +172,7 @@ static bool sign_es256(const char *pem, const char *text, size_t len,
 static bool append_base64url_json(struct buf *out, const json_t *j) {
     char text[4 * ACME_URL_MAX];
     size_t n = j ? json_dumpb(j, text, sizeof text, JSON_COMPACT) : 0;
-    if (n <= sizeof text) route_cert_base64url(out, text, n);
+    if (n <= sizeof text) base64_append(out, text, n, BASE64_JOSE);
     return n && n <= sizeof text;
 }
 
@@ -197,7 +198,7 @@ static bool build_signed_request(const struct acme_client *t, const char *url,
     if (ok) {
         buf_printf(out, "{\"protected\":\"%.*s\",\"payload\":\"%s\",\"signature\":\"", (int) dot,
                    b.data, b.data + dot + 1);
-        route_cert_base64url(out, signature, sizeof signature);
+        base64_append(out, signature, sizeof signature, BASE64_JOSE);
         buf_puts(out, "\"}");
     }
     buf_fini(&b);
@@ -217,11 +218,11 @@ json_t *acme_account_binding(const struct acme_client *t, const char *url) {
               append_base64url_json(&b, head);
     size_t dot = b.len;
     buf_putc(&b, '.');
-    route_cert_base64url(&b, jwk, strlen(jwk));
+    base64_append(&b, jwk, strlen(jwk), BASE64_JOSE);
     size_t end = b.len;
     ok = ok && HMAC(EVP_sha256(), o->eab_key, (int) o->eab_key_len, (const uint8_t *) b.data, end,
                     mac, &mac_len);
-    if (ok) route_cert_base64url(&b, mac, mac_len);
+    if (ok) base64_append(&b, mac, mac_len, BASE64_JOSE);
     if (ok && !buf_error(&b))
         ret = json_pack("{ss%ss%ss}", "protected", b.data, dot, "payload", b.data + dot + 1,
                         end - dot - 1, "signature", b.data + end);

@@ -2,11 +2,11 @@
 #include "runtime/fetch/auth.h"
 
 #include <errno.h>
-#include <openssl/evp.h>
 #include <string.h>
 
 #include "proto/base/buf.h"
 #include "proto/base/mem.h"
+#include "proto/codec/base64.h"
 #include "runtime/fetch/challenge.h"
 #include "runtime/image/json.h"
 
@@ -45,10 +45,8 @@ static char *basic_auth_value(const struct fetch_login *l) {
     char *pair = mem_printf("%s:%s", l->user, l->password);
     if (!pair) return NULL;
     size_t n = strlen(pair);
-    char *value = mem_alloc(sizeof scheme + (n + 2) / 3 * 4);
-    if (value)
-        (void) EVP_EncodeBlock((unsigned char *) stpcpy(value, scheme),
-                               (const unsigned char *) pair, (int) n);
+    char *value = mem_alloc(strlen(scheme) + BASE64_SIZE(n));
+    if (value) base64_encode(pair, n, 0, stpcpy(value, scheme));
     free_secret(pair);
     return value;
 }

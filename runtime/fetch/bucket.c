@@ -10,6 +10,7 @@
 #include "proto/base/buf.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/codec/base64.h"
 #include "proto/platform/helper.h"
 #include "runtime/image/digest.h"
 
@@ -117,7 +118,7 @@ static int begin_upload(struct upload *u, struct err *err) {
 
 /* Buckets with Object Lock require Content-MD5. False if MD5 is unavailable, as in FIPS mode. */
 static bool make_md5_header(int fd, uint64_t size, char ret[static MD5_HEADER_MAX]) {
-    unsigned char md5[EVP_MAX_MD_SIZE], base64[32];
+    unsigned char md5[EVP_MAX_MD_SIZE];
     auto_free char *data = mem_alloc(MD5_BUFFER_BYTES);
     EVP_MD_CTX *ctx = EVP_MD_CTX_new();
     bool ok = data && ctx && EVP_DigestInit_ex(ctx, EVP_md5(), NULL);
@@ -127,9 +128,9 @@ static bool make_md5_header(int fd, uint64_t size, char ret[static MD5_HEADER_MA
         ok = n > 0 && EVP_DigestUpdate(ctx, data, (size_t) n);
         at += (uint64_t) n;
     }
-    ok = ok && EVP_DigestFinal_ex(ctx, md5, NULL) && EVP_EncodeBlock(base64, md5, 16) > 0;
+    ok = ok && EVP_DigestFinal_ex(ctx, md5, NULL);
     EVP_MD_CTX_free(ctx);
-    if (ok) (void) snprintf(ret, MD5_HEADER_MAX, "Content-MD5: %s", base64);
+    if (ok) base64_encode(md5, 16, 0, stpcpy(ret, "Content-MD5: "));
     return ok;
 }
 

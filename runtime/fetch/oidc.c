@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 /* The provider's side of a sign-in: discovery, the code's exchange for an ID token, and the person's claims. */
 #include <errno.h>
-#include <openssl/evp.h>
 #include <stdio.h>
 
 #include "proto/base/buf.h"
 #include "proto/base/mem.h"
+#include "proto/codec/base64.h"
 #include "proto/validate/oidc_url.h"
 #include "runtime/fetch/id_token.h"
 #include "runtime/fetch/job.h"
@@ -69,10 +69,8 @@ static void add_form_field(struct buf *form, const char *name, const char *value
 static char *basic_authorization(const Orlop__SsoProvider *p) {
     auto_free char *id = http_escape(p->client_id), *secret = http_escape(p->client_secret);
     auto_free char *pair = id && secret ? mem_printf("%s:%s", id, secret) : NULL;
-    auto_free uint8_t *encoded = pair ? mem_alloc(2 * strlen(pair) + 4) : NULL;
-    if (!encoded) return NULL;
-    EVP_EncodeBlock(encoded, (const uint8_t *) pair, (int) strlen(pair));
-    return mem_printf("Basic %s", encoded);
+    auto_free char *encoded = pair ? base64_of_text(pair) : NULL;
+    return encoded ? mem_printf("Basic %s", encoded) : NULL;
 }
 
 static int describe_refusal(const struct fetch_response *a, struct err *err) {

@@ -193,13 +193,14 @@ int fetch_settings_parse(char **text, size_t n, const char *path, struct fetch_s
                          struct err *err) {
     struct fetch_settings s = {0};
     json_error_t e;
-    if (text_to_utf8(text, &n) < 0) return err_set(err, -ENOMEM, "%s", path);
+    int r = text_decode(text, &n, TEXT_REPLACE_INVALID, err);
+    if (r < 0) return err_wrap(err, r, "cannot read %s", path);
     if (strspn(*text, " \t\r\n") == n) return 0;
     auto_json json_t *doc = json_loadb(*text, n, JSON_DECODE_ANY, &e);
     if (!doc) /* do not quote the file: it may contain passwords */
         return err_set(err, -EINVAL, "%s is not valid JSON: see line %d, column %d", path, e.line,
                        e.column);
-    int r = json_is_null(doc) ? 0 : parse_settings_object(&s, doc, err);
+    r = json_is_null(doc) ? 0 : parse_settings_object(&s, doc, err);
     if (r < 0) {
         fetch_settings_fini(&s);
         return err_wrap(err, r, "%s", path);

@@ -14,10 +14,12 @@
 
 #include "proto/base/buf.h"
 #include "proto/base/fd.h"
+#include "proto/base/hex.h"
 #include "proto/base/map.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/base/subpath.h"
+#include "proto/base/timestamp.h"
 #include "proto/platform/os.h"
 #include "proto/platform/sys.h"
 #include "walk.h"
@@ -75,7 +77,7 @@ static int read_version(int directory, const char *name, struct version *ret) {
                                                                  : -ENOMEM;
     if (r == 0 && EVP_DigestFinal_ex(md, sum, NULL) != 1) r = -ENOMEM;
     EVP_MD_CTX_free(md);
-    for (size_t i = 0; i < HEX_LEN / 2; i++) snprintf(ret->text + 1 + 2 * i, 3, "%02x", sum[i]);
+    hex_encode(sum, HEX_LEN / 2, ret->text + 1);
     return r;
 }
 
@@ -101,12 +103,11 @@ static int open_parent(const struct update *u, const char *path) {
 
 /* Finds a free name for the app's version of NAME. */
 static int choose_aside_name(int directory, const char *name, char ret[static NAME_MAX + 1]) {
-    char stamp[32];
-    struct tm utc;
+    char stamp[TIMESTAMP_MAX];
     time_t when = time(NULL);
     for (int attempt = 0; attempt < ASIDE_ATTEMPTS; attempt++, when++) {
-        if (!strftime(stamp, sizeof stamp, "%Y%m%dT%H%M%SZ", gmtime_r(&when, &utc))) break;
-        snprintf(ret, NAME_MAX + 1, "%.200s.orlop-%s", name, stamp);
+        snprintf(ret, NAME_MAX + 1, "%.200s.orlop-%s", name,
+                 timestamp_utc(when, "%Y%m%dT%H%M%SZ", stamp));
         if (faccessat(directory, ret, F_OK, AT_SYMLINK_NOFOLLOW) < 0)
             return errno == ENOENT ? 0 : -errno;
     }

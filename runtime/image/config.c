@@ -4,9 +4,9 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/timestamp.h"
 #include "runtime/image/digest.h"
 #include "runtime/image/json.h"
 #include "runtime/image/limits.h"
@@ -32,51 +32,6 @@ void image__config_doc_fini(struct image_config_doc *d) {
     strv_fini(&d->diff_ids);
     strv_fini(&d->labels);
     *d = (struct image_config_doc){0};
-}
-
-/* Two digits at S into *RET; -EINVAL outside [MIN, MAX]. */
-static int two(const char *s, int min, int max, int *ret) {
-    if (s[0] < '0' || s[0] > '9' || s[1] < '0' || s[1] > '9') return -EINVAL;
-    int v = (s[0] - '0') * 10 + s[1] - '0';
-    if (v < min || v > max) return -EINVAL;
-    *ret = v;
-    return 0;
-}
-
-/* "Z" or "+hh:mm" -> seconds to subtract. */
-static int zone(const char *s, int *ret) {
-    int h = 0, m = 0;
-    *ret = 0;
-    if (str_eq(s, "Z") || str_eq(s, "z")) return 0;
-    if ((s[0] != '+' && s[0] != '-') || strlen(s) != 6 || s[3] != ':') return -EINVAL;
-    if (two(s + 1, 0, 23, &h) < 0 || two(s + 4, 0, 59, &m) < 0) return -EINVAL;
-    *ret = (h * 60 + m) * (s[0] == '-' ? -60 : 60);
-    return 0;
-}
-
-int image__time_parse(const char *text, int64_t *ret_unix_ms) {
-    static const char shape[] = "dddd-dd-ddTdd:dd:dd";
-    struct tm t = {0};
-    int century = 0, year = 0, offset = 0;
-    int64_t ms = 0;
-    if (strlen(text) < sizeof shape) return -EINVAL;
-    for (size_t i = 0; shape[i]; i++)
-        if (shape[i] != 'd' && text[i] != shape[i]) return -EINVAL;
-    if (two(text, 0, 99, &century) < 0 || two(text + 2, 0, 99, &year) < 0 ||
-        two(text + 5, 1, 12, &t.tm_mon) < 0 || two(text + 8, 1, 31, &t.tm_mday) < 0 ||
-        two(text + 11, 0, 23, &t.tm_hour) < 0 || two(text + 14, 0, 59, &t.tm_min) < 0 ||
-        two(text + 17, 0, 60, &t.tm_sec) < 0)
-        return -EINVAL;
-    const char *p = text + sizeof shape - 1;
-    if (*p == '.') {
-        int64_t scale = 100;
-        for (p++; *p >= '0' && *p <= '9'; p++, scale /= 10) ms += (*p - '0') * scale;
-    }
-    if (zone(p, &offset) < 0) return -EINVAL;
-    t.tm_year = century * 100 + year - 1900;
-    t.tm_mon--;
-    *ret_unix_ms = ((int64_t) timegm(&t) - offset) * 1000 + ms;
-    return 0;
 }
 
 static int copy_string(const json_t *obj, const char *key, char **ret, struct err *err) {
@@ -190,7 +145,7 @@ static int config_from(const json_t *doc, struct image_config_doc *d, struct err
     if (r == 0) r = copy_short(doc, "os", "linux", d->os, sizeof d->os, err);
     if (r == 0) r = image__json_string(doc, "created", &created, err);
     if (r < 0) return r;
-    if (created && *created && image__time_parse(created, &d->created_unix_ms) < 0)
+    if (created && *created && timestamp_parse_ms(created, &d->created_unix_ms) < 0)
         return err_set(err, -EINVAL, "invalid \"created\" time \"%.40s\"", created);
     r = parse_rootfs(doc, &d->diff_ids, err);
     if (r == 0) r = parse_labels(doc, &d->labels, err);
@@ -213,11 +168,10 @@ int image__config_parse(const char *data, size_t n, const char *what, struct ima
 }
 
 int image__config_make(const char *diff_hex, const char *cmd, int64_t created_unix_s, char **ret) {
-    char created[32] = "1970-01-01T00:00:00Z", diff_id[IMAGE_HEX_MAX + 8];
-    time_t when = (time_t) created_unix_s;
-    struct tm t;
-    if (when > 0 && gmtime_r(&when, &t) && t.tm_year < 8000)
-        (void) strftime(created, sizeof created, "%Y-%m-%dT%H:%M:%SZ", &t);
+    const int64_t end_of_year_9999 = 253402300799;
+    const bool is_valid = created_unix_s > 0 && created_unix_s <= end_of_year_9999;
+    char created[TIMESTAMP_MAX], diff_id[IMAGE_HEX_MAX + 8];
+    timestamp_utc(is_valid ? created_unix_s : 0, TIMESTAMP_RFC3339, created);
     (void) snprintf(diff_id, sizeof diff_id, "sha256:%s", diff_hex);
     auto_json json_t *run = json_pack(
         "{s:[s]}", "Env", "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin");

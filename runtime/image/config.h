@@ -18,9 +18,6 @@ must_use int image__config_parse(const char *data, size_t n, const char *what,
                                  struct image_config_doc *ret, struct err *err);
 void image__config_doc_fini(struct image_config_doc *d);
 
-/* RFC 3339 -> milliseconds since 1970; -EINVAL. */
-must_use int image__time_parse(const char *text, int64_t *ret_unix_ms);
-
 /* The config of an image that was only a root file system. CMD "" = none. mem_free. */
 must_use int image__config_make(const char *diff_hex, const char *cmd, int64_t created_unix_s,
                                 char **ret);

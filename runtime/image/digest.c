@@ -5,6 +5,7 @@
 #include <openssl/evp.h>
 #include <string.h>
 
+#include "proto/base/hex.h"
 #include "proto/base/str.h"
 
 int image__hash_init(struct image_hash *h) {
@@ -25,17 +26,12 @@ int image__hash_add(struct image_hash *h, const void *p, size_t n) {
 }
 
 int image__hash_end(struct image_hash *h, char ret_hex[static IMAGE_HEX_MAX]) {
-    static const char digits[] = "0123456789abcdef";
     unsigned char md[EVP_MAX_MD_SIZE];
     unsigned n = 0;
     int ok = EVP_DigestFinal_ex(h->ctx, md, &n);
     image__hash_fini(h);
     if (ok != 1 || n * 2 != IMAGE_HEX_LEN) return -EIO;
-    for (unsigned i = 0; i < n; i++) {
-        ret_hex[2 * i] = digits[md[i] >> 4];
-        ret_hex[2 * i + 1] = digits[md[i] & 15];
-    }
-    ret_hex[IMAGE_HEX_LEN] = 0;
+    hex_encode(md, n, ret_hex);
     return 0;
 }
 

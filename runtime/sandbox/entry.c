@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "proto/base/fd.h"
+#include "proto/base/timestamp.h"
 #include "request.h"
 
 enum { XATTR_BYTES = 4096 }; /* ext4 keeps all attributes of a file in one block */
@@ -52,12 +53,9 @@ static json_t *format_mode_string(mode_t mode) {
 
 json_t *entry_time_json(struct timespec t) {
     const time_t end_of_year_9999 = 253402300799;
-    char date[sizeof "1970-01-01T00:00:00"];
-    struct tm tm;
-    if (t.tv_sec < 0 || t.tv_sec > end_of_year_9999 || !gmtime_r(&t.tv_sec, &tm) ||
-        !strftime(date, sizeof date, "%Y-%m-%dT%H:%M:%S", &tm))
-        return NULL;
-    return json_sprintf("%s.%09ldZ", date, t.tv_nsec);
+    char text[TIMESTAMP_MAX];
+    if (t.tv_sec < 0 || t.tv_sec > end_of_year_9999) return NULL;
+    return json_string(timestamp_precise(t, 9, text));
 }
 
 static json_t *link_target_of(const char *path) {

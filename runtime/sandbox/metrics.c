@@ -12,6 +12,7 @@
 #include "handlers.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/base/timestamp.h"
 
 enum { SAMPLE_MS = 5000, FIRST_SAMPLE_MS = 1000, SAMPLES_MAX = 720, PROC_FILE_MAX = 1 << 20 };
 
@@ -83,9 +84,8 @@ void *metrics_sample_forever(void *unused) {
 }
 
 static json_t *describe_sample(const struct sample *s) {
-    char date[sizeof "1970-01-01T00:00:00Z"] = "";
-    struct tm tm;
-    if (gmtime_r(&s->unix_s, &tm)) (void) strftime(date, sizeof date, "%Y-%m-%dT%H:%M:%SZ", &tm);
+    char date[TIMESTAMP_MAX];
+    timestamp_utc(s->unix_s, TIMESTAMP_RFC3339, date);
     return json_pack("{s:s, s:I, s:i, s:f, s:I, s:I, s:I, s:I, s:I}", "timestamp", date,
                      "timestampUnix", (json_int_t) s->unix_s, "cpuCount",
                      (int) sysconf(_SC_NPROCESSORS_ONLN), "cpuUsedPct", s->cpu_percent, "memTotal",

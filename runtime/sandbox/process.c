@@ -327,7 +327,7 @@ int process_send_input(struct request *q, struct err *err) {
                                    : "the process has a terminal: send its input there");
     if (fd < 0) return err_say(err, -EINVAL, "stdin is not enabled, or was closed");
     buf_init(&data, REQUEST_MESSAGE_MAX);
-    int r = base64_decode(json_text(input, to_terminal ? "pty" : "stdin"), &data);
+    int r = request_decode_base64(json_text(input, to_terminal ? "pty" : "stdin"), &data);
     if (r == 0) r = fd_write_all(fd, data.data, data.len);
     buf_fini(&data);
     return r < 0 ? err_set(err, r, "cannot write the input") : response_send_json(q, json_object());

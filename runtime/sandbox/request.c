@@ -11,6 +11,7 @@
 
 enum { FRAME_HEAD = 5, FRAME_END = 2 };
 
+/* orlop-guest is static and has no OpenSSL, so it cannot use proto/codec/base64.h. */
 static const char base64_digits[] =
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
@@ -28,7 +29,7 @@ json_t *json_string_sanitized(const char *name) {
     return valid ? valid : json_string(copy);
 }
 
-int base64_decode(const char *text, struct buf *to) {
+int request_decode_base64(const char *text, struct buf *to) {
     uint32_t bits = 0, n_bits = 0;
     for (; *text && *text != '='; text++) {
         const char *digit = strchr(base64_digits, *text == '-' ? '+' : *text == '_' ? '/' : *text);
@@ -39,7 +40,7 @@ int base64_decode(const char *text, struct buf *to) {
     return buf_error(to);
 }
 
-static void base64_encode(const uint8_t *data, size_t n, struct buf *to) {
+static void append_base64(const uint8_t *data, size_t n, struct buf *to) {
     char text[4096];
     size_t len = 0;
     for (size_t i = 0; i < n; i += 3) {
@@ -90,7 +91,8 @@ static int parse_user(struct request *q) {
     struct buf name;
     buf_init(&name, sizeof q->user - 1);
     int r = buf_puts(&name, request_query(q, "username"));
-    if (!name.len && basic && str_starts(basic, "Basic ")) r = base64_decode(basic + 6, &name);
+    if (!name.len && basic && str_starts(basic, "Basic "))
+        r = request_decode_base64(basic + 6, &name);
     snprintf(q->user, sizeof q->user, "%.*s", (int) strcspn(buf_str(&name), ":"), buf_str(&name));
     buf_fini(&name);
     return r;
@@ -299,6 +301,6 @@ void frame_add_base64(struct buf *to, const char *before, const void *data, size
                       const char *after) {
     add_frame_head(to, 0, strlen(before) + (n + 2) / 3 * 4 + strlen(after));
     buf_puts(to, before);
-    base64_encode(data, n, to);
+    append_base64(data, n, to);
     buf_puts(to, after);
 }

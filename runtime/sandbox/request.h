@@ -61,6 +61,6 @@ void frame_add_base64(struct buf *to, const char *before, const void *data, size
 const char *json_text(const json_t *object, const char *key); /* "": absent */
 json_t *json_string_sanitized(const char *name);              /* replaces what is not UTF-8 */
 /* Appends what TEXT encodes in base64, with either alphabet. -EINVAL. */
-must_use int base64_decode(const char *text, struct buf *to);
+must_use int request_decode_base64(const char *text, struct buf *to);
 
 #endif

@@ -6,26 +6,16 @@
 #include <openssl/evp.h>
 #include <unistd.h>
 
-static const char digits[] = "0123456789abcdef";
+#include "proto/base/hex.h"
 
 const char *snapstore_id_hex(const struct snapstore_id *id, char buf[static SNAPSTORE_HEX_MAX]) {
-    for (size_t i = 0; i < SNAPSTORE_ID_BYTES; i++) {
-        buf[2 * i] = digits[id->v[i] >> 4];
-        buf[2 * i + 1] = digits[id->v[i] & 15];
-    }
-    buf[SNAPSTORE_HEX_MAX - 1] = 0;
-    return buf;
-}
-
-static int hex_digit_value(char digit) {
-    return digit <= '9' ? digit - '0' : digit - 'a' + 10;
+    return hex_encode(id->v, SNAPSTORE_ID_BYTES, buf);
 }
 
 int snapstore_id_parse(const char *hex, struct snapstore_id *ret) {
-    if (strspn(hex, digits) != SNAPSTORE_HEX_MAX - 1 || hex[SNAPSTORE_HEX_MAX - 1]) return -EINVAL;
-    for (size_t i = 0; i < SNAPSTORE_ID_BYTES; i++)
-        ret->v[i] = (uint8_t) (hex_digit_value(hex[2 * i]) << 4 | hex_digit_value(hex[2 * i + 1]));
-    return 0;
+    if (strspn(hex, "0123456789abcdef") != SNAPSTORE_HEX_MAX - 1 || hex[SNAPSTORE_HEX_MAX - 1])
+        return -EINVAL;
+    return hex_decode(hex, SNAPSTORE_ID_BYTES, ret->v);
 }
 
 int snapstore__digest(const void *p, size_t n, struct snapstore_id *ret) {

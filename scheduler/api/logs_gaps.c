@@ -9,12 +9,12 @@
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/base/timestamp.h"
 #include "proto/model/logging.h"
 #include "scheduler/state/apps/job_state.h"
 #include "scheduler/state/rules.h"
 
 enum {
-    TIME_TEXT_MAX = 32,
     NOTE_MAX = 2 * ERR_TEXT_MAX,
     SUMMARIES_MAX = 5,
     RUNS_EXAMINED = 256,
@@ -22,12 +22,8 @@ enum {
 };
 
 /* Rounds up to a second. */
-static const char *time_text(int64_t unix_ms, char buf[static TIME_TEXT_MAX]) {
-    time_t seconds = unix_ms / 1000 + 1;
-    struct tm tm;
-    if (!gmtime_r(&seconds, &tm) || !strftime(buf, TIME_TEXT_MAX, "%FT%TZ", &tm))
-        return "an unknown time";
-    return buf;
+static const char *time_text(int64_t unix_ms, char buf[static TIMESTAMP_MAX]) {
+    return timestamp_utc(unix_ms / 1000 + 1, TIMESTAMP_RFC3339, buf);
 }
 
 void logs__add_note(struct logs *l, const char *fmt, ...) {
@@ -83,7 +79,7 @@ static bool misses_removal(const struct logs *l, const struct app *a, int64_t re
 
 static void note_removed_nodes(struct logs *l, const struct app *a) {
     const struct lost_logs *lost = &a->lost_logs;
-    char when[TIME_TEXT_MAX];
+    char when[TIMESTAMP_MAX];
     if (!lost->node || !misses_removal(l, a, lost->removed_ms)) return;
     logs__add_note(l, "some logs from before %s are missing: node %s was removed with its logs%s",
                    time_text(lost->removed_ms, when), lost->node,
@@ -116,7 +112,7 @@ static int64_t runs_deleted_before_ms(const struct service *job) {
 static void note_deleted_runs(struct logs *l, const struct service *svc) {
     const Orlop__Schedule *schedule = l->req->history ? jobs_schedule(svc, NULL) : NULL;
     const int64_t before_ms = schedule ? runs_deleted_before_ms(svc) : 0;
-    char when[TIME_TEXT_MAX];
+    char when[TIMESTAMP_MAX];
     if (!before_ms || !wants_lines_before(l, before_ms)) return;
     logs__add_note(l,
                    "some runs of job %s of app %s from before %s were deleted with their logs; "
@@ -169,7 +165,7 @@ static size_t summarize(const struct logs *l, char texts[static SUMMARIES_MAX][N
     const Orlop__LogsRequest *q = l->req;
     const struct log_gaps *g = &l->gaps;
     const bool is_selective = *q->grep || q->since_unix_ns || q->until_unix_ns || q->revision;
-    char when[TIME_TEXT_MAX];
+    char when[TIMESTAMP_MAX];
     size_t n = 0;
     if (g->n_omitted)
         snprintf(texts[n++], NOTE_MAX,

@@ -8,6 +8,7 @@
 
 #include "cli/compose/schema.h"
 #include "cli/compose/zone_file.h"
+#include "proto/base/timespan.h"
 #include "proto/model/schedule.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -89,7 +90,7 @@ static void run(struct compose_project *c, void *arg) {
         dotenv(c, in, &env);
         break;
     case 2:
-        if (!cf_parse_duration(s, &v)) ensure(*s);
+        if (timespan_parse(s, &v, NULL) == 0) ensure(*s);
         break;
     case 3:
         if (!cf_parse_size(s, &v)) ensure(v >= 0);

@@ -14,6 +14,7 @@
 #include "cli/core/atomic_file.h"
 #include "cli/core/project.h"
 #include "cli/output/render.h"
+#include "proto/base/hex.h"
 #include "proto/base/mem.h"
 
 static const struct usage usage = {
@@ -88,9 +89,7 @@ static int print_hash(const char *name, json_t *service) {
     bool done = EVP_Digest(text, strlen(text), sum, &len, EVP_sha256(), NULL) == 1;
     free(text);
     if (!done) return cli_fail(EXIT_FAILED, "cannot compute the configuration hash");
-    printf("%s ", name);
-    for (unsigned i = 0; i < len; i++) printf("%02x", sum[i]);
-    putchar('\n');
+    printf("%s %s\n", name, hex_encode(sum, len, (char[2 * sizeof sum + 1]){0}));
     return EXIT_OK;
 }
 

@@ -17,6 +17,7 @@
 #include "cli/output/rows.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "proto/identity/identity.h"
 #include "proto/identity/members.h"
 
@@ -250,14 +251,14 @@ static int add_scheduler_address(const char *dir, const char *host, struct err *
 /* A pipeline imports the same token each time, so only HOST can tell it of a scheduler that has replaced all others. */
 static int import_token(const char *name, const char *host) {
     char dir[CONTEXT_PATH_MAX];
-    auto_free char *token = need(mem_zalloc(DEPLOY_TOKEN_MAX + 1));
+    auto_free char *token = NULL;
     struct err err = {0};
     int r = check_new_name_and_get_dir(name, dir);
     if (r) return r;
     if (host && !*address_with_port(host, (char[ADDRESS_MAX]){0}))
         return args_error(&import_usage, "invalid --host '%s'", host);
-    ssize_t n = fd_read_full(STDIN_FILENO, token, DEPLOY_TOKEN_MAX);
-    r = n < 0 ? err_set(&err, (int) n, "cannot read the standard input")
+    r = text_read("-", DEPLOY_TOKEN_MAX, TEXT_STRICT, &token, &err);
+    r = r < 0 ? err_wrap(&err, r, "cannot read the standard input")
               : deploy_token_import(token, dir, &err);
     if (r == 0 && host) r = add_scheduler_address(dir, host, &err);
     if (r < 0) return cli_fail(r == -EINVAL ? EXIT_USAGE : EXIT_FAILED, "%s", err.text);
@@ -466,7 +467,7 @@ static bool deselect_context(const char *name) {
     char file[CONTEXT_PATH_MAX];
     auto_free char *chosen = NULL;
     if (!context_default_file_path(file) ||
-        fd_read_file(AT_FDCWD, file, CONTEXT_NAME_MAX, &chosen, NULL) < 0)
+        text_read(file, CONTEXT_NAME_MAX, TEXT_STRICT, &chosen, NULL) < 0)
         return false;
     if (!str_eq(chosen, name) || unlink(file) < 0) return false;
     fputs("orlop: removed the current context; now using 'default' (this machine)\n", stderr);

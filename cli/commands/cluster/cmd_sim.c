@@ -13,6 +13,7 @@
 #include "cli/sim/svg.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "proto/identity/age.h"
 
 enum { BACKUP_MAX = 513 << 20, STEPS_FILE_MAX = 256 << 20, SHOWN_BYTES = 48 };
@@ -163,16 +164,16 @@ static int run_step_argument(struct run *r, const char *line) {
 
 static int run_steps_from_file(struct run *r, const char *path) {
     auto_free char *text = NULL;
-    size_t len = 0, number = 0;
-    int code = read_file(path, STEPS_FILE_MAX, &text, &len);
-    if (code) return code;
-    if (strlen(text) != len) return cli_fail(EXIT_USAGE, "%s is not UTF-8 text", path);
-    char *next = text + (str_starts(text, "\xef\xbb\xbf") ? 3 : 0);
+    struct err err = {0};
+    size_t number = 0;
+    int code = 0;
+    if (text_read(path, STEPS_FILE_MAX, TEXT_STRICT, &text, &err) < 0)
+        return cli_fail(EXIT_USAGE, "read %s: %s", path, err.text);
+    char *next = text;
     while (!code && next) {
         char *line = strsep(&next, "\n");
         auto_free char *where = need(mem_printf("%s:%zu", path, ++number));
         line += strspn(line, " \t");
-        if (str_ends(line, "\r")) line[strlen(line) - 1] = '\0';
         if (*line && *line != '#') code = run_sim_step(r, line, where);
     }
     return code;

@@ -2,11 +2,9 @@
 #include "backup_request.h"
 
 #include <errno.h>
-#include <fcntl.h>
 
 #include "cli/output/prompt.h"
 #include "cli/output/render.h"
-#include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/text.h"
 #include "proto/model/backup.h"
@@ -16,10 +14,8 @@ enum { CREDENTIALS_FILE_MAX = 64 << 10 };
 static int read_credentials(const char *file, struct arena *a, Orlop__BackupRepository *m) {
     struct err err = {0};
     char *text = NULL;
-    size_t len;
-    int r = fd_read_file(AT_FDCWD, file, CREDENTIALS_FILE_MAX, &text, &len);
-    if (r == 0) r = text_to_utf8(&text, &len);
-    r = r < 0 ? err_set(&err, r, "cannot read it") : backup_parse_credentials(a, text, m, &err);
+    int r = text_read(file, CREDENTIALS_FILE_MAX, TEXT_STRICT, &text, &err);
+    r = r < 0 ? err_wrap(&err, r, "cannot read it") : backup_parse_credentials(a, text, m, &err);
     prompt_free_secret(text);
     return r < 0 ? cli_fail(EXIT_USAGE, "%s: %s", file, err.text) : 0;
 }

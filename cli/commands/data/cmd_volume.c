@@ -9,6 +9,7 @@
 #include "cli/docker/inspect.h"
 #include "cli/output/inspect_print.h"
 #include "cli/output/render.h"
+#include "proto/base/hex.h"
 #include "proto/base/mem.h"
 #include "proto/platform/os.h"
 
@@ -102,8 +103,7 @@ static char *made_up_name(struct arena *a) {
     uint8_t random[32];
     char *name = need(arena_alloc(a, 2 * sizeof random + 1));
     ensure(os_random(random, sizeof random) == 0);
-    for (size_t i = 0; i < sizeof random; i++) snprintf(name + 2 * i, 3, "%02x", random[i]);
-    return name;
+    return hex_encode(random, sizeof random, name);
 }
 
 static int create(struct cli *cli, const char *name, const struct strv *labels,

@@ -97,10 +97,8 @@ struct choice {
 static int read_age_keys(const char *file, struct age_keys *ret) {
     struct err err = {0};
     char *text, *save = NULL;
-    size_t len;
-    int r = fd_read_file(AT_FDCWD, file, KEYS_FILE_MAX, &text, &len);
-    if (r < 0) return cli_fail(EXIT_USAGE, "read %s: %s", file, err_text(r));
-    if (text_to_utf8(&text, &len) < 0) r = err_say(&err, -ENOMEM, "out of memory");
+    int r = text_read(file, KEYS_FILE_MAX, TEXT_STRICT, &text, &err);
+    if (r < 0) return cli_fail(EXIT_USAGE, "read %s: %s", file, err.text);
     for (char *l = strtok_r(text, "\r\n", &save); l && !r; l = strtok_r(NULL, "\r\n", &save))
         if (*l != '#') r = age_add_private_key(ret, l, &err);
     prompt_free_secret(text);

@@ -11,8 +11,8 @@
 #include "cli/images/registry_auth.h"
 #include "cli/output/prompt.h"
 #include "cli/output/render.h"
-#include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 
 enum { WORD_MAX = 64 << 10 };
 
@@ -31,15 +31,15 @@ static const struct usage usage = {
 
 /* Reads all of stdin, and strips trailing newlines. The caller frees *RET, also after a failure. */
 static int read_password_from_stdin(char **ret) {
-    char *text = need(mem_zalloc(WORD_MAX + 1));
-    ssize_t n = fd_read_full(STDIN_FILENO, text, WORD_MAX + 1);
-    *ret = text;
-    if (n < 0) return cli_fail(EXIT_FAILED, "read the standard input: %s", err_text((int) n));
-    text[WORD_MAX] = 0;
-    if (n > WORD_MAX)
+    struct err err = {0};
+    const int r = text_read("-", WORD_MAX, TEXT_STRICT, ret, &err);
+    if (r == -EFBIG)
         return cli_fail(EXIT_USAGE, "the password is longer than %d KiB", WORD_MAX >> 10);
-    while (n > 0 && strchr("\r\n", text[n - 1])) text[--n] = 0;
-    if (strlen(text) != (size_t) n) return cli_fail(EXIT_USAGE, "the password contains a NUL byte");
+    if (r < 0)
+        return cli_fail(r == -EILSEQ ? EXIT_USAGE : EXIT_FAILED, "cannot read the password: %s",
+                        err.text);
+    char *text = *ret;
+    for (size_t n = strlen(text); n > 0 && strchr("\r\n", text[n - 1]);) text[--n] = 0;
     return *text ? 0 : cli_fail(EXIT_USAGE, "no password on stdin");
 }
 

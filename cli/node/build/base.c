@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <openssl/evp.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/xattr.h>
@@ -15,8 +14,10 @@
 #include "layer_mask.h"
 #include "proto/base/buf.h"
 #include "proto/base/fd.h"
+#include "proto/base/hex.h"
 #include "proto/base/image_name.h"
 #include "proto/base/mem.h"
+#include "proto/codec/base64.h"
 
 enum { HEX_LEN = 64, LINK_LEN = 26, PREFIX_LEN = sizeof "sha256:" - 1 };
 
@@ -41,8 +42,8 @@ static void overlay_link_name(const char *id, char ret[static LINK_LEN + 1]) {
     char sum[HEX_LEN + 1];
     files_sha256(id, strlen(id), sum);
     for (size_t i = 0; i < LINK_LEN; i++) {
-        unsigned byte;
-        ensure(sscanf(sum + 2 * i, "%2x", &byte) == 1);
+        uint8_t byte;
+        ensure(hex_decode(sum + 2 * i, 1, &byte) == 0);
         ret[i] = letters[byte % 32];
     }
     ret[LINK_LEN] = 0;
@@ -264,11 +265,10 @@ static json_t *make_storage_image_entry(const char *id, const char *name, const 
 /* containers/storage encodes a key that is not a plain file name as "=" plus its base64. */
 static int write_image_config(const struct build_base *b, const char *id, const char *config,
                               struct err *err) {
-    unsigned char name[128];
     auto_free char *key = need(mem_printf("sha256:%s", id));
-    EVP_EncodeBlock(name, (const unsigned char *) key, (int) strlen(key));
+    auto_free char *name = need(base64_of_text(key));
     return files_write_in_dir(b->dir, config, strlen(config), err, "overlay-images/%s/=%s", id,
-                              (const char *) name);
+                              name);
 }
 
 static int register_image(struct build_base *b, json_t *manifest, json_t *config, const char *name,

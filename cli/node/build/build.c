@@ -334,8 +334,8 @@ static int translate_dockerfile(struct build *b, const char *path, struct docker
     if (w->dockerfile_inline)
         text = need(mem_strdup(w->dockerfile_inline));
     else
-        r = files_read_text(path, DOCKERFILE_MAX, &text);
-    if (r < 0) return err_set(err, r, "cannot read %s", path);
+        r = files_read_text(path, DOCKERFILE_MAX, &text, err);
+    if (r < 0) return err_wrap(err, r, "cannot read %s", path);
     asks.name = path;
     r = dockerfile_blank_unused_stages(text, &asks, &needed, err);
     if (r == 0) r = dockerfile_translate(needed, &asks, ret, err);

@@ -6,10 +6,10 @@
 #include <jansson.h>
 #include <string.h>
 #include <strings.h>
-#include <time.h>
 
 #include "dockerfile_lines.h"
 #include "proto/base/image_name.h"
+#include "proto/base/timestamp.h"
 
 #define DEFAULT_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
@@ -285,14 +285,12 @@ static int translate_all(struct reader *r, struct err *err) {
 static int apply_source_date_epoch(const struct reader *r, json_t *image, struct err *err) {
     const uint64_t end_of_year_9999 = 253402300799;
     const char *text = dockerfile__build_arg_value(r, "SOURCE_DATE_EPOCH");
-    char date[sizeof "1970-01-01T00:00:00Z"];
+    char date[TIMESTAMP_MAX];
     uint64_t seconds;
-    struct tm tm;
     if (!*text) return 0;
     if (str_to_u64(text, end_of_year_9999, &seconds) < 0)
         return err_say(err, -EINVAL, "SOURCE_DATE_EPOCH must be a number of seconds since 1970");
-    ensure(gmtime_r(&(time_t){(time_t) seconds}, &tm));
-    ensure(strftime(date, sizeof date, "%Y-%m-%dT%H:%M:%SZ", &tm));
+    timestamp_utc((int64_t) seconds, TIMESTAMP_RFC3339, date);
     ensure(json_object_set_new(image, "created", json_string(date)) == 0);
     return 0;
 }

@@ -8,6 +8,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "proto/base/text.h"
+
 int dockerfile__error(const struct reader *r, struct err *err, const char *fmt, ...) {
     va_list ap;
     char *text;
@@ -295,8 +297,7 @@ static void parse_escape_directive(struct reader *r, const char *s, size_t n) {
 
 void dockerfile__reader_init(struct reader *r, const char *text, const struct dockerfile_ops *asks,
                              struct dockerfile *out) {
-    *r = (struct reader){.at = text, .escape = '\\', .asks = asks, .out = out};
-    if (str_starts(r->at, "\xef\xbb\xbf")) r->at += 3;
+    *r = (struct reader){.at = text_skip_bom(text), .escape = '\\', .asks = asks, .out = out};
     dockerfile__set_platform_args(r);
 }
 

@@ -14,6 +14,7 @@
 #include "cli/core/cli.h"
 #include "cli/images/files.h"
 #include "proto/base/fd.h"
+#include "proto/base/hex.h"
 #include "proto/base/mem.h"
 #include "proto/platform/program.h"
 
@@ -58,7 +59,7 @@ static bool stream_has_digest(int fd, const char *diff, uint64_t most) {
         ensure(EVP_DigestUpdate(md, piece, (size_t) n) == 1);
     ensure(EVP_DigestFinal_ex(md, sum, NULL) == 1);
     EVP_MD_CTX_free(md);
-    for (size_t i = 0; i < (FILES_HEX - 1) / 2; i++) snprintf(hex + 2 * i, 3, "%02x", sum[i]);
+    hex_encode(sum, (FILES_HEX - 1) / 2, hex);
     return n == 0 && str_eq(hex, diff + PREFIX_LEN);
 }
 

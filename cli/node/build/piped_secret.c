@@ -13,6 +13,7 @@
 #include "cli/core/cli.h"
 #include "cli/images/files.h"
 #include "proto/base/fd.h"
+#include "proto/base/hex.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 
@@ -33,7 +34,7 @@ int piped_secret_add(int all, const char *path, char ret[static PIPED_SECRET_NAM
     int r = files_read_secret(path, &data, &size);
     if (r < 0) return r;
     ensure(getrandom(random, sizeof random, 0) == (ssize_t) sizeof random);
-    for (size_t i = 0; i < sizeof random; i++) snprintf(ret + 2 * i, 3, "%02x", random[i]);
+    hex_encode(random, sizeof random, ret);
     struct head h = {.size = size};
     memcpy(h.name, ret, PIPED_SECRET_NAME);
     r = fd_write_all(all, &h, sizeof h);

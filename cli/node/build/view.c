@@ -18,6 +18,7 @@
 #include "cli/core/cli.h"
 #include "cli/images/ignore.h"
 #include "proto/base/fd.h"
+#include "proto/base/hex.h"
 #include "proto/base/mem.h"
 #include "proto/platform/os.h"
 #include "proto/platform/sys.h"
@@ -373,7 +374,7 @@ static int hash_source(struct hash *h, const char *source, char ret[static FILES
     if (r == 0 && h->whole_view) r = hash_entry(h, "", NULL);
     ensure(EVP_DigestFinal_ex(h->md, sum, NULL) == 1);
     EVP_MD_CTX_free(h->md);
-    for (size_t i = 0; i < (FILES_HEX - 1) / 2; i++) snprintf(ret + 2 * i, 3, "%02x", sum[i]);
+    hex_encode(sum, (FILES_HEX - 1) / 2, ret);
     return r;
 }
 

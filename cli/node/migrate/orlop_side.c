@@ -3,7 +3,6 @@
 #include "orlop_side.h"
 
 #include <errno.h>
-#include <openssl/evp.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -11,6 +10,7 @@
 #include "cli/images/image_import.h"
 #include "cli/images/image_pull.h"
 #include "inventory.h"
+#include "proto/codec/base64.h"
 #include "runtime/fs/copy_tree.h"
 #include "runtime/linux/anonymous_volume.h"
 #include "volume_dir.h"
@@ -272,12 +272,11 @@ static int make_config(struct step_ctx *k, const char *name, const char *base64)
     Orlop__ContentCreateRequest q = ORLOP__CONTENT_CREATE_REQUEST__INIT;
     Orlop__StoredContent content = ORLOP__STORED_CONTENT__INIT;
     Orlop__RequestId id;
-    size_t len = strlen(base64); /* below ENGINE_OUTPUT_MAX */
-    int padding = str_ends(base64, "==") ? 2 : str_ends(base64, "=");
+    const size_t len = strlen(base64);
     content.data.data = need(arena_alloc(&k->arena, len + 1));
-    int n = EVP_DecodeBlock(content.data.data, (const unsigned char *) base64, (int) len);
-    if (n < padding) return cli_fail(EXIT_FAILED, "Docker's config %s cannot be read", name);
-    content.data.len = (size_t) (n - padding);
+    const ssize_t n = base64_decode(base64, len, BASE64_WRAPPED, content.data.data, len);
+    if (n < 0) return cli_fail(EXIT_FAILED, "Docker's config %s cannot be read", name);
+    content.data.len = (size_t) n;
     content.name = copy_string(k, name);
     content.config = true;
     q.request = &id;

@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <openssl/evp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
@@ -16,6 +15,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/subpath.h"
+#include "proto/codec/base64.h"
 #include "proto/validate/source_settings.h"
 #include "worker.h"
 
@@ -82,11 +82,9 @@ static int add_token(struct buf *config, const char *url, const Orlop__SourceCre
 static int write_direct_config(const Orlop__SourceCredentials *m, struct err *err) {
     auto_free char *plain =
         need(mem_printf("%s:%s", *m->token_user ? m->token_user : "git", m->token));
-    auto_free unsigned char *encoded = need(mem_alloc(2 * strlen(plain) + 4));
-    EVP_EncodeBlock(encoded, (const unsigned char *) plain, (int) strlen(plain));
-    auto_free char *text =
-        need(mem_printf("[http]\nfollowRedirects = false\nextraHeader = Authorization: Basic %s\n",
-                        (const char *) encoded));
+    auto_free char *encoded = need(base64_of_text(plain));
+    auto_free char *text = need(mem_printf(
+        "[http]\nfollowRedirects = false\nextraHeader = Authorization: Basic %s\n", encoded));
     return jail_write_file("home/direct", text, err);
 }
 

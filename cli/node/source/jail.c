@@ -19,6 +19,7 @@
 
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "proto/platform/program.h"
 #include "proto/platform/sys.h"
 
@@ -105,6 +106,7 @@ static int build_root(const struct jail *j, struct err *err) {
     if (r == 0 && j->programs) r = add_mounts(programs, err);
     if (r == 0 && j->network) r = add_mounts(network, err);
     if (r == 0) r = add_mounts(j->mounts, err);
+    if (!j->programs) text_preload(); /* for Compose files and env files */
     if (r == 0 &&
         (symlink("/proc/self/fd/0", ROOT "/dev/stdin") < 0 || chdir(ROOT) < 0 || chroot(".") < 0))
         r = err_set(err, -errno, "cannot enter the root");

@@ -135,8 +135,9 @@ static int set_dockerfile_path_or_stdin(struct arena *a, const char *path,
     }
     if (!str_eq(path, "-")) return (b->dockerfile = absolute_path(a, path)) ? 0 : EXIT_NOT_FOUND;
     auto_free char *text = NULL;
-    int r = files_read_text("/dev/stdin", BUILD_DOCKERFILE_MAX, &text);
-    if (r < 0) return cli_fail(EXIT_FAILED, "read the standard input: %s", err_text(r));
+    struct err err = {0};
+    if (files_read_text("-", BUILD_DOCKERFILE_MAX, &text, &err) < 0)
+        return cli_fail(EXIT_FAILED, "read the standard input: %s", err.text);
     b->dockerfile_inline = need(arena_strdup(a, text));
     return 0;
 }

@@ -13,6 +13,7 @@
 #include "cli/core/cli.h"
 #include "cli/images/ignore.h"
 #include "proto/base/fd.h"
+#include "proto/base/hex.h"
 #include "proto/base/mem.h"
 #include "proto/base/vec.h"
 #include "runtime/fs/walk.h"
@@ -37,22 +38,10 @@ void file_tree_fini(struct file_tree *t) {
     arena_fini(&t->arena);
 }
 
-const char *file_tree_hex(const uint8_t hash[static FILE_TREE_HASH],
-                          char ret[static 2 * FILE_TREE_HASH + 1]) {
-    static const char digits[] = "0123456789abcdef";
-    char *p = ret;
-    for (size_t i = 0; i < FILE_TREE_HASH; i++) {
-        *p++ = digits[hash[i] >> 4];
-        *p++ = digits[hash[i] & 15];
-    }
-    *p = 0;
-    return ret;
-}
-
 const struct file_object *file_tree_find(const struct file_tree *t,
                                          const uint8_t hash[static FILE_TREE_HASH]) {
     char hex[2 * FILE_TREE_HASH + 1];
-    return map_get(&t->objects, file_tree_hex(hash, hex));
+    return map_get(&t->objects, hex_encode(hash, FILE_TREE_HASH, hex));
 }
 
 int file_tree_hash_fd(int fd, uint8_t ret[static FILE_TREE_HASH]) {
@@ -73,7 +62,7 @@ static void add_object(struct file_tree *t, const uint8_t *hash, struct file_obj
     if (object.path && file_tree_find(t, hash)) return;
     struct file_object *copy = need(arena_alloc(&t->arena, sizeof *copy));
     *copy = object;
-    ensure(map_set(&t->objects, file_tree_hex(hash, hex), copy) == 0);
+    ensure(map_set(&t->objects, hex_encode(hash, FILE_TREE_HASH, hex), copy) == 0);
 }
 
 static void hash_and_add_blob(struct file_tree *t, const void *data, size_t len,

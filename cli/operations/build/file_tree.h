@@ -36,7 +36,5 @@ const struct file_object *file_tree_find(const struct file_tree *t,
 
 /* Hashes FD from its offset to its end. */
 must_use int file_tree_hash_fd(int fd, uint8_t ret[static FILE_TREE_HASH]);
-const char *file_tree_hex(const uint8_t hash[static FILE_TREE_HASH],
-                          char ret[static 2 * FILE_TREE_HASH + 1]);
 
 #endif

@@ -102,8 +102,8 @@ int build_spec_from_compose(const struct compose_build *b, struct file_tree *fil
         return err_say(
             err, -ENOTSUP,
             "`build.ssh` works only as root on a node; pass the key as a build secret instead");
-    int r = b->dockerfile_inline ? 0 : files_read_text(path, BUILD_DOCKERFILE_MAX, &text);
-    if (r < 0) return err_set(err, r, "cannot read %s", path);
+    int r = b->dockerfile_inline ? 0 : files_read_text(path, BUILD_DOCKERFILE_MAX, &text, err);
+    if (r < 0) return err_wrap(err, r, "cannot read %s", path);
     const char *dockerfile = b->dockerfile_inline ? b->dockerfile_inline : text;
     orlop__build_spec__init(ret);
     ret->dockerfile = copy_bytes(a, dockerfile, strlen(dockerfile));

@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/timestamp.h"
 
 static void set_json_member(json_t *o, const char *key, json_t *value) {
     ensure(json_object_set_new(o, key, need(value)) == 0);
@@ -144,19 +145,13 @@ static void apply_service_overrides(json_t *config, const Orlop__Service *s) {
                 s->environment[i]->value);
 }
 
-static void format_now(char ret[static 32]) {
-    time_t t = time(NULL);
-    struct tm tm;
-    ensure(gmtime_r(&t, &tm) && strftime(ret, 32, "%Y-%m-%dT%H:%M:%SZ", &tm) > 0);
-}
-
 json_t *commit_build_image_config(const Orlop__ImageInfo *image, const Orlop__Service *spec,
                                   const struct strv *changes, const char *author,
                                   const char *message, const char **ret_wrong) {
     json_t *old = json_loads(image->config_json, 0, NULL), *all = need(json_object());
     json_t *config = json_object_get(old, "config");
-    char created[32];
-    format_now(created);
+    char created[TIMESTAMP_MAX];
+    timestamp_utc(time(NULL), TIMESTAMP_RFC3339, created);
     set_json_member(all, "architecture", json_string(image->arch));
     set_json_member(all, "os", json_string(image->os));
     set_json_member(all, "created", json_string(created));

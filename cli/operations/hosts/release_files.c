@@ -74,16 +74,16 @@ int release_files_load(const struct release_source *source, const char *arch, bo
                    *what = need(mem_printf("archive for %s", arch));
     auto_strv struct strv lines = {0};
     *ret = (struct release_files){0};
-    int r = files_read_text(path, SUMS_BYTES, &text);
+    struct err why = {0};
+    int r = files_read_text(path, SUMS_BYTES, &text, &why);
     if (r < 0)
         return err_say(err, r,
                        "cannot read %s: %s; --release names the directory with the release's "
                        "archives, install.sh and SHA256SUMS",
-                       path, err_text(r));
+                       path, why.text);
     if (source->public_key) r = release_signature_verify(path, text, source->public_key, err);
     if (r < 0) return r;
-    for (char *rest = text + (str_starts(text, "\xef\xbb\xbf") ? 3 : 0), *line;
-         (line = strsep(&rest, "\r\n"));)
+    for (char *rest = text, *line; (line = strsep(&rest, "\r\n"));)
         if (strlen(line) > NAME_AT) ensure(strv_add(&lines, line) == 0);
     const char *archive = find_checksum_line(&lines, pattern, what, err);
     const char *installer =

@@ -25,8 +25,8 @@ enum { KEYS_BYTES = 64 << 10, SIGNED_BYTES = 16 << 10, TIMEOUT_MS = 60000 };
 static int write_allowed_signers(int fd, const char *key_file, struct err *err) {
     auto_free char *text = NULL;
     bool found = false;
-    int r = files_read_text(key_file, KEYS_BYTES, &text);
-    if (r < 0) return err_set(err, r, "cannot read the public key %s", key_file);
+    int r = files_read_text(key_file, KEYS_BYTES, &text, err);
+    if (r < 0) return err_wrap(err, r, "cannot read the public key %s", key_file);
     for (char *rest = text, *line; (line = strsep(&rest, "\r\n"));) {
         if (!str_starts(line, "ssh-") && !str_starts(line, "ecdsa-") && !str_starts(line, "sk-"))
             continue;

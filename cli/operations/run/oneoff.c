@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "proto/base/buf.h"
+#include "proto/base/hex.h"
 #include "proto/base/mem.h"
 #include "proto/platform/os.h"
 
@@ -147,7 +148,7 @@ static char *new_id(struct arena *a) {
     unsigned char bytes[ID_BYTES];
     char text[2 * ID_BYTES + 1];
     ensure(os_random(bytes, sizeof bytes) == 0);
-    for (size_t i = 0; i < sizeof bytes; i++) snprintf(text + 2 * i, 3, "%02x", bytes[i]);
+    hex_encode(bytes, sizeof bytes, text);
     return need(arena_strdup(a, text));
 }
 

@@ -13,6 +13,7 @@
 #include "cli/operations/build/file_tree.h"
 #include "cli/output/render.h"
 #include "proto/base/fd.h"
+#include "proto/base/hex.h"
 #include "proto/base/mem.h"
 #include "proto/model/bind_image.h"
 #include "proto/model/checkout_mount.h"
@@ -127,7 +128,7 @@ static int finish_archive(int tar, struct bind_digests *ret) {
     auto_free char *config =
         need(mem_printf("{\"config\":{\"Labels\":{\"orlop.files\":\"%s\"}},"
                         "\"rootfs\":{\"type\":\"layers\",\"diff_ids\":[\"sha256:%s\"]}}",
-                        ret->files, file_tree_hex(hash, ret->layer)));
+                        ret->files, hex_encode(hash, FILE_TREE_HASH, ret->layer)));
     tar_file_header(header, "layer.tar", (uint64_t) size - TAR_BLOCK);
     r = fd_pwrite_all(tar, header, sizeof header, 0);
     if (r == 0) r = write_tar_member(tar, "config.json", config);

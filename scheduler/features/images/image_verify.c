@@ -6,13 +6,14 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "proto/base/hex.h"
+
 enum { HASH_LEN = 32, DIGEST_MAX = sizeof "sha256:" + 2 * HASH_LEN };
 
 static bool digest_of(const void *data, size_t n, char ret[static DIGEST_MAX]) {
     uint8_t hash[HASH_LEN];
     if (EVP_Digest(data, n, hash, NULL, EVP_sha256(), NULL) != 1) return false;
-    size_t at = (size_t) snprintf(ret, DIGEST_MAX, "sha256:");
-    for (size_t i = 0; i < HASH_LEN; i++, at += 2) snprintf(ret + at, 3, "%02x", hash[i]);
+    hex_encode(hash, HASH_LEN, stpcpy(ret, "sha256:"));
     return true;
 }
 

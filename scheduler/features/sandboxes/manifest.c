@@ -5,6 +5,7 @@
 #include <jansson.h>
 #include <openssl/sha.h>
 
+#include "proto/base/hex.h"
 #include "proto/base/mem.h"
 #include "proto/model/microvm.h"
 #include "proto/model/setting_versions.h"
@@ -186,7 +187,7 @@ static bool add_guest_settings(struct arena *a, const Orlop__Sandbox *m, Orlop__
     content->name = use->source = name;
     content->data = (ProtobufCBinaryData){strlen(text), (uint8_t *) text};
     SHA256(content->data.data, content->data.len, hash);
-    for (size_t i = 0; i < sizeof hash; i++) snprintf(digest + strlen(digest), 3, "%02x", hash[i]);
+    hex_encode(hash, sizeof hash, digest + strlen(digest));
     content->digest = arena_strdup(a, digest);
     use->target = target;
     use->mode = 0400;

@@ -11,6 +11,7 @@
 #include "metrics.pb-c.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
+#include "proto/codec/base64.h"
 #include "request.h"
 #include "scheduler/api/scope.h"
 #include "scheduler/cluster/cluster.h"
@@ -35,8 +36,7 @@ static bool signature_matches_sandbox(const Orlop__Sandbox *m, const Orlop__Sand
     auto_free char *text = mem_printf("%s%s%s", q->before, m->access_token, q->after);
     if (!text) return false;
     SHA256((const uint8_t *) text, strlen(text), hash);
-    (void) EVP_EncodeBlock((uint8_t *) signature + strlen(signature), hash, sizeof hash);
-    signature[SIGNATURE_LEN] = 0; /* without its padding */
+    base64_encode(hash, sizeof hash, BASE64_UNPADDED, signature + strlen(signature));
     return is_same_secret(q->signature, signature);
 }
 

@@ -7,6 +7,7 @@
 
 #include "manifest.h"
 #include "placement.h"
+#include "proto/base/hex.h"
 #include "proto/model/state_version.h"
 #include "scheduler/features/snapshots/api.h"
 #include "scheduler/features/snapshots/state/apply_snap.h"
@@ -49,7 +50,7 @@ void run_make_id(const Orlop__RequestId *request, char ret[static SANDBOX_ID_LEN
         ensure(getrandom(seed, sizeof seed, 0) == sizeof seed); /* no short reads at this size */
     }
     SHA256(seed, sizeof seed, hash);
-    for (size_t i = 0; i < SANDBOX_ID_LEN / 2; i++) snprintf(ret + 2 * i, 3, "%02x", hash[i]);
+    hex_encode(hash, SANDBOX_ID_LEN / 2, ret);
 }
 
 static char *make_token(struct sandbox_plan *p) {

@@ -3,11 +3,11 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <time.h>
 
 #include "import.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
+#include "proto/base/timestamp.h"
 #include "proto/model/state_version.h"
 #include "proto/model/write_outcome.h"
 #include "retention.h"
@@ -202,10 +202,8 @@ static int admit_capture(struct creation *c, const struct create_order *o, struc
 
 char *create_unique_snapshot_name(struct arena *a, const struct state *s, const char *app,
                                   const char *label, int64_t now_ms) {
-    char name[SNAPS_NAME_MAX + 1], when[32], key[TENANT_FULL_MAX];
-    struct tm tm;
-    gmtime_r(&(time_t){now_ms / 1000}, &tm);
-    strftime(when, sizeof when, "%Y%m%d-%H%M%S", &tm);
+    char name[SNAPS_NAME_MAX + 1], when[TIMESTAMP_MAX], key[TENANT_FULL_MAX];
+    timestamp_utc(now_ms / 1000, "%Y%m%d-%H%M%S", when);
     size_t len = (size_t) snprintf(name, sizeof name, "%.63s%s%.48s-%s", tenant_bare(app),
                                    *label ? "-" : "", label, when);
     for (unsigned i = 2; snaps_find(s, tenant_beside(app, name, key)); i++)

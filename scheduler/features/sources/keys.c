@@ -7,6 +7,7 @@
 #include <openssl/hmac.h>
 #include <stdio.h>
 
+#include "proto/base/hex.h"
 #include "proto/model/preview.h"
 #include "scheduler/state/previews.h"
 #include "state/age_keys.h"
@@ -21,11 +22,6 @@ static bool mac(const void *key, size_t key_len, const void *data, size_t len,
 static bool derive_key_from_seed(const struct state *s, const char *label,
                                  uint8_t ret[static MAC_LEN]) {
     return mac(s->source_seed, sizeof s->source_seed, label, strlen(label), ret);
-}
-
-static void format_hex(const uint8_t data[static MAC_LEN],
-                       char ret[static SOURCE_SECRET_TEXT_MAX]) {
-    for (size_t i = 0; i < MAC_LEN; i++) snprintf(ret + 2 * i, 3, "%02x", data[i]);
 }
 
 /* Appends the private key to TO's identities. */
@@ -65,7 +61,7 @@ bool source_webhook_secret(const struct state *s, const Orlop__StoredSource *m,
     uint8_t key[MAC_LEN] = {0};
     snprintf(label, sizeof label, "webhook %.64s %" PRId64, m->settings->app, m->created_unix_ms);
     const bool ok = derive_key_from_seed(s, label, key);
-    format_hex(key, ret);
+    hex_encode(key, MAC_LEN, ret);
     return ok;
 }
 
@@ -78,6 +74,6 @@ bool source_webhook_is_authentic(const char *secret, const Orlop__SourceHookRequ
     char expected[SOURCE_SECRET_TEXT_MAX];
     if (!*r->signature) return equals_constant_time(r->token, secret);
     if (!mac(secret, strlen(secret), r->body.data, r->body.len, sum)) return false;
-    format_hex(sum, expected);
+    hex_encode(sum, MAC_LEN, expected);
     return equals_constant_time(r->signature, expected);
 }

@@ -6,6 +6,7 @@
 #include <openssl/sha.h>
 #include <stdio.h>
 
+#include "proto/base/hex.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 
@@ -39,8 +40,7 @@ static int make_user_name(const char *issuer, const Orlop__OidcResult *person,
             if (isalnum((unsigned char) *c) || (len && strchr("-_.", *c))) ret[len++] = *c;
 
     ret[len++] = '@';
-    for (size_t i = 0; i < HASH_PART_BYTES; i++)
-        len += (size_t) snprintf(ret + len, 3, "%02x", hash[i]);
+    hex_encode(hash, HASH_PART_BYTES, ret + len);
     return 0;
 }
 

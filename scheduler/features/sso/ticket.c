@@ -11,14 +11,12 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "proto/codec/base64.h"
 
 static void encode_word(const uint8_t data[static SHA256_DIGEST_LENGTH],
                         char ret[static TICKET_WORD_MAX]) {
-    unsigned char padded[TICKET_WORD_MAX + 1];
-    EVP_EncodeBlock(padded, data, SHA256_DIGEST_LENGTH);
-    for (size_t i = 0; i < TICKET_WORD_MAX - 1; i++)
-        ret[i] = (char) (padded[i] == '+' ? '-' : padded[i] == '/' ? '_' : padded[i]);
-    ret[TICKET_WORD_MAX - 1] = '\0';
+    char text[BASE64_SIZE(SHA256_DIGEST_LENGTH)];
+    memcpy(ret, base64_encode(data, SHA256_DIGEST_LENGTH, BASE64_JOSE, text), TICKET_WORD_MAX);
 }
 
 void ticket_make(const uint8_t random[static TICKET_RANDOM_LEN], int64_t now_ms,

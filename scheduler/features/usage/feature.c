@@ -2,10 +2,10 @@
 /* The usage feature, and its method TENANT_USAGE. */
 #include <errno.h>
 #include <stdlib.h>
-#include <time.h>
 
 #include "collector.h"
 #include "proto/base/str.h"
+#include "proto/base/timestamp.h"
 #include "proto/model/state_version.h"
 #include "scheduler/features/descriptors.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
@@ -13,7 +13,7 @@
 #include "scheduler/state/rows.h"
 #include "state/account.h"
 
-enum { DEFAULT_DAYS_BEFORE = 30, ROWS_MAX = 32000, DATE_MAX = 16 };
+enum { DEFAULT_DAYS_BEFORE = 30, ROWS_MAX = 32000 };
 
 struct usage_query {
     const Orlop__TenantUsageRequest *request;
@@ -22,22 +22,22 @@ struct usage_query {
     Orlop__TenantUsageList list;
 };
 
-static const char *date_of_day(int64_t day, char buf[static DATE_MAX]) {
-    struct tm tm;
-    const time_t midnight = day * (USAGE_DAY_MS / 1000);
-    return gmtime_r(&midnight, &tm) && strftime(buf, DATE_MAX, "%Y-%m-%d", &tm) ? buf : "";
+static const char *date_of_day(int64_t day, char buf[static TIMESTAMP_MAX]) {
+    return timestamp_utc(day * (USAGE_DAY_MS / 1000), TIMESTAMP_DATE, buf);
 }
 
 static int parse_day(const char *text, int64_t otherwise, int64_t *ret, struct err *why) {
-    char date[DATE_MAX];
-    struct tm tm = {0};
-    *ret = strptime(text, "%Y-%m-%d", &tm) ? timegm(&tm) / (USAGE_DAY_MS / 1000) : otherwise;
-    if (!*text || str_eq(text, date_of_day(*ret, date))) return 0;
+    char midnight[TIMESTAMP_MAX];
+    int64_t ms = otherwise * USAGE_DAY_MS;
+    snprintf(midnight, sizeof midnight, "%.20sT00:00:00Z", text);
+    const bool is_valid = !*text || timestamp_parse_ms(midnight, &ms) == 0;
+    *ret = ms / USAGE_DAY_MS;
+    if (is_valid) return 0;
     return err_say(why, -EINVAL, "'%.40s' is not a date such as 2026-01-31", text);
 }
 
 static void list_account(struct usage_query *q, const Orlop__UsageAccount *stored) {
-    char date[DATE_MAX];
+    char date[TIMESTAMP_MAX];
     SCOPED_ARENA(scratch, USAGE_ACCOUNT_BYTES);
     const Orlop__UsageAccount *m = usage_account_advance(&scratch, stored, q->now_ms, NULL);
     q->arena->exhausted |= !m;

@@ -6,11 +6,13 @@
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 #include <openssl/sha.h>
-#include <time.h>
 
 #include "proto/base/buf.h"
+#include "proto/base/hex.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/base/timestamp.h"
+#include "proto/codec/base64.h"
 #include "proto/model/tenant.h"
 
 /* Event text may have been truncated inside a UTF-8 sequence. */
@@ -38,12 +40,9 @@ static void put_standard_body(struct buf *b, const Orlop__Event *e) {
     const char *const fields[][2] = {
         {"app", tenant_bare(e->app)}, {"service", e->service}, {"name", e->name}, {"task", e->task},
         {"container", e->container},  {"image", e->image},     {"text", e->text}};
-    char when[32];
-    struct tm tm = {0};
-    (void) gmtime_r(&(time_t){e->time_unix_ms / 1000}, &tm);
-    (void) strftime(when, sizeof when, "%Y-%m-%dT%H:%M:%S", &tm);
-    buf_printf(b, "{\"type\":\"%s\",\"timestamp\":\"%s.%03dZ\",\"data\":{\"tenant\":", e->kind,
-               when, (int) (e->time_unix_ms % 1000));
+    char when[TIMESTAMP_MAX];
+    buf_printf(b, "{\"type\":\"%s\",\"timestamp\":\"%s\",\"data\":{\"tenant\":", e->kind,
+               timestamp_of_ms(e->time_unix_ms, when));
     const struct tenant_id tenant = tenant_of(e->app);
     put_json_string(b, tenant.name, strlen(tenant.name));
     for (size_t i = 0; i < array_len(fields); i++) put_json_field(b, fields[i][0], fields[i][1]);
@@ -145,21 +144,20 @@ char *payload_id_of(const Orlop__Event *e, char buf[static PAYLOAD_ID_MAX]) {
              e->time_unix_ms, e->kind, e->app, e->service, e->task, e->name, e->text);
     SHA256((const unsigned char *) identity, strlen(identity), digest);
 
-    size_t len = (size_t) snprintf(buf, PAYLOAD_ID_MAX, "msg_");
-    for (size_t i = 0; i < ID_BYTES; i++)
-        len += (size_t) snprintf(buf + len, PAYLOAD_ID_MAX - len, "%02x", digest[i]);
+    hex_encode(digest, ID_BYTES, stpcpy(buf, "msg_"));
     return buf;
 }
 
 bool payload_build_signed_post(const struct webhook_payload *l, const Orlop__StoredWebhook *to,
                                int64_t now_s, struct webhook_post *ret) {
-    unsigned char mac[EVP_MAX_MD_SIZE], text[EVP_MAX_MD_SIZE / 3 * 4 + 5];
+    unsigned char mac[EVP_MAX_MD_SIZE];
+    char text[BASE64_SIZE(EVP_MAX_MD_SIZE)];
     unsigned n;
     auto_free char *content = mem_printf("%s.%" PRId64 ".%s", l->id, now_s, l->body);
     if (!content || !HMAC(EVP_sha256(), to->secret.data, (int) to->secret.len,
                           (const unsigned char *) content, strlen(content), mac, &n))
         return false;
-    EVP_EncodeBlock(text, mac, (int) n);
+    base64_encode(mac, n, 0, text);
     memset(ret, 0, sizeof *ret);
     snprintf(ret->url, sizeof ret->url, "%s", to->url);
     snprintf(ret->headers[0], sizeof *ret->headers, "webhook-id: %s", l->id);

@@ -1,5 +1,8 @@
 orlop_unit_test(test_base SOURCES test_base.c LIBS orlop_base)
 orlop_unit_test(test_disk SOURCES test_disk.c LIBS orlop_base)
+orlop_unit_test(test_encodings SOURCES test_encodings.c LIBS orlop_base64)
+orlop_unit_test(test_text SOURCES test_text.c LIBS orlop_base)
+orlop_unit_test(test_times SOURCES test_times.c LIBS orlop_base)
 orlop_unit_test(test_primitives SOURCES test_primitives.c LIBS orlop_base PkgConfig::libuv)
 orlop_unit_test(test_platform SOURCES test_platform.c LIBS orlop_base PkgConfig::libuv)
 orlop_unit_test(test_darwin SOURCES test_darwin.c LIBS orlop_base)

@@ -395,52 +395,6 @@ static void test_paths_init_checks_and_derives(void **state) {
     assert_int_equal(paths_init(&p, NULL, deep, &e), -ENAMETOOLONG);
 }
 
-static void test_text_is_utf8_however_it_was_saved(void **state) {
-    (void) state;
-    static const struct {
-        const char *name, *text;
-        size_t n;
-        const char *want;
-        int code;
-    } cases[] = {
-        {"plain", "K\xc3\xb6ln", 5, "K\xc3\xb6ln", 0},
-        {"nothing", "", 0, "", 0},
-        {"mark", "\xef\xbb\xbf{}", 5, "{}", 0},
-        {"mark alone", "\xef\xbb\xbf", 3, "", 0},
-        {"begins as a mark does", "\xef\xbc\x81", 3, "\xef\xbc\x81", 0},
-        {"Windows",
-         "\xff\xfe"
-         "K\0\xf6\0\n\0",
-         8, "K\xc3\xb6\n", 0},
-        {"big end first", "\xfe\xff\0K\0\xf6", 6, "K\xc3\xb6", 0},
-        {"a pair", "\xff\xfe\x3d\xd8\x00\xde", 6, "\xf0\x9f\x98\x80", 0},
-        {"half a pair",
-         "\xff\xfe\x3d\xd8"
-         "a\0",
-         6,
-         "\xef\xbf\xbd"
-         "a",
-         1},
-        {"half a unit",
-         "\xff\xfe"
-         "a\0b",
-         5, "a\xef\xbf\xbd", 1},
-        {"Latin-1", "K\xf6ln", 4, "K\xef\xbf\xbdln", 1},
-        {"NUL", "a\0b", 3,
-         "a\xef\xbf\xbd"
-         "b",
-         1},
-    };
-    for (size_t i = 0; i < array_len(cases); i++) {
-        size_t n = cases[i].n;
-        char *text = mem_dup(cases[i].text, n + 1);
-        int r = text_to_utf8(&text, &n);
-        if (r != cases[i].code || n != strlen(cases[i].want) || !str_eq(text, cases[i].want))
-            fail_msg("%s: %d, %zu bytes: %s", cases[i].name, r, n, text);
-        mem_free(text);
-    }
-}
-
 static void test_joined_words_are_cut_behind_a_character(void **state) {
     char one[] = "sh", two[] = "-c", three[] = "\u00e9\u00e9", *words[] = {one, two, three},
          text[16];
@@ -462,7 +416,6 @@ int main(void) {
         cmocka_unit_test(test_str_to_u64_refuses_what_is_no_number),
         cmocka_unit_test(test_str_is_utf8_refuses_malformed),
         cmocka_unit_test(test_str_make_printable_leaves_no_control),
-        cmocka_unit_test(test_text_is_utf8_however_it_was_saved),
         cmocka_unit_test(test_str_ipv4_is_strict),
         cmocka_unit_test(test_str_mac_is_strict),
         cmocka_unit_test(test_map_keeps_order_through_growth_and_deletes),

@@ -399,7 +399,7 @@ static void test_lines_may_end_with_cr_alone(void **state) {
     auto_free char *path = mem_printf("/proc/self/fd/%d", fd), *text = NULL;
     (void) state;
     assert_int_equal(fd_write_all(fd, ".env\rkeys\r", 10), 0);
-    assert_int_equal(files_read_text(path, 100, &text), 0);
+    assert_int_equal(files_read_text(path, 100, &text, NULL), 0);
     assert_string_equal(text, ".env\nkeys\n");
 }
 

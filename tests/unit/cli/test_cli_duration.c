@@ -38,7 +38,8 @@ static void test_duration_parse(void **state) {
         {" 5m", 0, -EINVAL},
         {"5 m", 0, -EINVAL},
         {"101d100000h1000000h", 0, -ERANGE},
-        {"99999999999999999999", 0, -EINVAL},
+        {"99999999999999999999", 0, -ERANGE},
+        {"1.2.3", 0, -EINVAL},
     };
     for (size_t i = 0; i < array_len(cases); i++) {
         int64_t ns = 77;

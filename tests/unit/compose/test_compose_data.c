@@ -17,6 +17,7 @@
 
 #include "canonical.h"
 #include "cli/compose/schema.h"
+#include "proto/base/timespan.h"
 
 #define COLUMNS 20
 static char *root;
@@ -445,7 +446,7 @@ static void run_dotenv(struct vector *v) {
 
 static void run_duration(struct vector *v) {
     int64_t ns;
-    if (cf_parse_duration(v->in, &ns))
+    if (timespan_parse(v->in, &ns, NULL) < 0)
         v->error = "duration";
     else
         v->out = json_integer(ns);

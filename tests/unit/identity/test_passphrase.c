@@ -106,6 +106,7 @@ static int round_trip(const char *key, const char *file, size_t len) {
 static void test_files_of_older_releases_open(void **state) {
     (void) state;
     assert_int_equal(round_trip(BOM "xy", BYTES("xy\n")), 0);
+    assert_int_equal(round_trip(" ", BYTES("\xff\xfex\0y")), -EACCES); /* undecodable */
     assert_int_equal(round_trip(" gr\xfcn", BYTES(" gr\xfcn\nmore")), 0);
     assert_int_equal(round_trip("\xff\xfex", BYTES("\xff\xfex\0y\0")), PASSPHRASE_TRUNCATED);
 }

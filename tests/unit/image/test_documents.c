@@ -347,24 +347,6 @@ static void test_config_of_wrong_types_is_refused(void **state) {
             fail_msg("%s was taken", whole[i]);
 }
 
-static void test_time_parse_is_strict(void **state) {
-    (void) state;
-    int64_t ms = 0;
-    assert_int_equal(image__time_parse("1970-01-01T00:00:01Z", &ms), 0);
-    assert_true(ms == 1000);
-    assert_int_equal(image__time_parse("2000-02-29T23:59:59.5-01:30", &ms), 0);
-    assert_true(ms == INT64_C(951874199500));
-    static const char *const bad[] = {"",
-                                      "1970-01-01",
-                                      "1970-13-01T00:00:00Z",
-                                      "1970-01-01 00:00:00Z",
-                                      "1970-01-01T00:00:00",
-                                      "1970-01-01T00:00:00+1:00",
-                                      "x970-01-01T00:00:00Z"};
-    for (size_t i = 0; i < array_len(bad); i++)
-        assert_int_equal(image__time_parse(bad[i], &ms), -EINVAL);
-}
-
 static void test_config_parse_survives_every_failed_allocation(void **state) {
     (void) state;
     static const char text[] =
@@ -401,7 +383,6 @@ int main(void) {
         cmocka_unit_test(test_config_without_a_platform_is_this_machines),
         cmocka_unit_test(test_healthcheck_uses_the_images_shell),
         cmocka_unit_test(test_config_of_wrong_types_is_refused),
-        cmocka_unit_test(test_time_parse_is_strict),
         cmocka_unit_test(test_config_parse_survives_every_failed_allocation),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

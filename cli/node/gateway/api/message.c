@@ -8,6 +8,7 @@
 
 #include "cli/core/cli.h"
 #include "cli/output/render.h"
+#include "proto/base/hex.h"
 #include "proto/base/mem.h"
 
 struct reading {
@@ -77,12 +78,6 @@ static int read_enum(struct reading *r, const ProtobufCEnumDescriptor *d, const 
     return invalid_field(r, "unknown value; openapi.json lists the valid ones");
 }
 
-static int hex_digit(char c) {
-    static const char digits[] = "0123456789abcdef";
-    const char *at = c ? strchr(digits, c >= 'A' && c <= 'F' ? c - 'A' + 'a' : c) : NULL;
-    return at ? (int) (at - digits) : -1;
-}
-
 static int read_bytes(struct reading *r, const ProtobufCFieldDescriptor *f, const json_t *j,
                       ProtobufCBinaryData *ret) {
     static const char wanted[] = "expected hex-encoded bytes";
@@ -93,12 +88,7 @@ static int read_bytes(struct reading *r, const ProtobufCFieldDescriptor *f, cons
     ret->data = (uint8_t *) arena_strndup(r->arena, text, len);
     if (!ret->data) return too_large(r);
     ret->len = plain ? len : len / 2;
-    for (size_t i = 0; !plain && i < ret->len; i++) {
-        int high = hex_digit(text[2 * i]), low = hex_digit(text[2 * i + 1]);
-        if (high < 0 || low < 0) return invalid_field(r, wanted);
-        ret->data[i] = (uint8_t) (high << 4 | low);
-    }
-    return 0;
+    return plain || hex_decode(text, ret->len, ret->data) == 0 ? 0 : invalid_field(r, wanted);
 }
 
 static int read_string(struct reading *r, const json_t *j, char **ret) {

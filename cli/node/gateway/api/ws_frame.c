@@ -6,6 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "proto/codec/base64.h"
+
 enum { FINAL = 0x80, RESERVED = 0x70, KIND = 0x0f, MASKED = 0x80, MASK_LEN = 4 };
 enum { SHORT_MAX = 125, LEN_16 = 126, LEN_64 = 127, KEY_LEN = 24 };
 
@@ -97,6 +99,7 @@ bool ws_frame_accept_key(const char *key, char ret[static WS_FRAME_ACCEPT_MAX]) 
     unsigned len;
     if (!key || strlen(key) != KEY_LEN) return false;
     snprintf(text, sizeof text, "%s258EAFA5-E914-47DA-95CA-C5AB0DC85B11", key);
-    return EVP_Digest(text, strlen(text), digest, &len, EVP_sha1(), NULL) == 1 &&
-           EVP_EncodeBlock((uint8_t *) ret, digest, (int) len) > 0;
+    if (EVP_Digest(text, strlen(text), digest, &len, EVP_sha1(), NULL) != 1) return false;
+    base64_encode(digest, len, 0, ret);
+    return true;
 }

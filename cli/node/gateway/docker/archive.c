@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* `docker cp`: transfers container files as tar archives. The path stat header comes from the archive's first entry. */
 #include <errno.h>
-#include <openssl/evp.h>
 #include <stdio.h>
 
 #include "bus.pb-c.h"
@@ -10,6 +9,7 @@
 #include "cli/node/gateway/server/body_decoder.h"
 #include "docker.h"
 #include "proto/base/mem.h"
+#include "proto/codec/base64.h"
 #include "runtime/fs/filter.h"
 
 enum { PASSED_MAX = 64 << 20, NOTES_MAX = 4096 };
@@ -67,9 +67,7 @@ static void set_stat_header(struct call *c, const struct docker_tar_entry *m) {
     const struct archive *x = c->data;
     json_auto_t *j = docker_tar_path_stat_json(m, x->name);
     auto_free char *text = need(json_dumps(j, JSON_COMPACT));
-    size_t n = strlen(text);
-    auto_free char *coded = need(mem_zalloc(n / 3 * 4 + 5));
-    (void) EVP_EncodeBlock((unsigned char *) coded, (const unsigned char *) text, (int) n);
+    auto_free char *coded = need(base64_of_text(text));
     http_set_header(c->http, "X-Docker-Container-Path-Stat", coded);
 }
 

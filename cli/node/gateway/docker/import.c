@@ -12,6 +12,7 @@
 #include "cli/docker/tar_entry.h"
 #include "cli/operations/containers/commit_config.h"
 #include "docker.h"
+#include "proto/base/hex.h"
 #include "proto/base/mem.h"
 
 #define OCI "application/vnd.oci.image."
@@ -130,7 +131,7 @@ static json_t *add_blob(struct buf *to, const char *type, json_t *doc) {
     unsigned char sum[EVP_MAX_MD_SIZE];
     char hex[65], name[100];
     ensure(EVP_Digest(text, strlen(text), sum, NULL, EVP_sha256(), NULL) == 1);
-    for (size_t i = 0; i < 32; i++) snprintf(hex + 2 * i, 3, "%02x", sum[i]);
+    hex_encode(sum, 32, hex);
     snprintf(name, sizeof name, "blobs/sha256/%s", hex);
     docker_tar_add_json_file(to, name, doc);
     return json_pack("{s:s, s:o, s:I}", "mediaType", type, "digest", json_sprintf("sha256:%s", hex),

@@ -8,6 +8,7 @@
 #include "cli/docker/create_parts.h"
 #include "cli/docker/inspect.h"
 #include "docker.h"
+#include "proto/base/hex.h"
 #include "proto/base/mem.h"
 
 #define NAME_LABEL "orlop.docker-api.name" /* stores a node's display name, `Spec.Name` */
@@ -77,8 +78,8 @@ static void respond_swarm(struct call *c) {
     /* `docker swarm join-token` prints this. */
     static const char no_token[] = "(none: nodes join with orlop join)";
     char id[25] = "";
-    for (size_t i = 0; x->cluster && i < x->cluster->pin.len && 2 * i + 2 < sizeof id; i++)
-        snprintf(id + 2 * i, 3, "%02x", x->cluster->pin.data[i]);
+    if (x->cluster && x->cluster->pin.len >= sizeof id / 2)
+        hex_encode(x->cluster->pin.data, sizeof id / 2, id);
     call_respond(c, 200,
                  json_pack("{s:s, s:{s:s, s:{}, s:{s:b}}, s:{s:i}, s:{s:s, s:s}}", "ID",
                            *id || !x->all->n_nodes ? id : x->all->nodes[0]->name, "Spec", "Name",

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Registry endpoints. A node contacts the registry with the client's credentials. */
 #include <errno.h>
-#include <openssl/evp.h>
 #include <stdio.h>
 
 #include "bus.pb-c.h"
@@ -9,6 +8,7 @@
 #include "docker.h"
 #include "proto/base/image_name.h"
 #include "proto/base/mem.h"
+#include "proto/codec/base64.h"
 
 enum { AUTH_MAX = HTTP_HEAD_MAX };
 
@@ -33,14 +33,10 @@ static struct transfer *init_transfer(struct call *c) {
 /* The header is JSON in URL-safe base64. */
 json_t *docker_decode_json_header(struct call *c, const char *name) {
     const char *text = http_header(c->http, name);
-    size_t n = text ? strcspn(text, "=") : 0;
+    const size_t n = text ? strcspn(text, "=") : 0;
     if (!n) return NULL;
-    auto_free char *plain = need(mem_zalloc(n + 5)), *raw = need(mem_zalloc(n + 5));
-    for (size_t i = 0; i < n; i++) plain[i] = text[i] == '-' ? '+' : text[i] == '_' ? '/' : text[i];
-    while (n % 4) plain[n++] = '=';
-    int len = n > AUTH_MAX
-                  ? -1
-                  : EVP_DecodeBlock((unsigned char *) raw, (const unsigned char *) plain, (int) n);
+    auto_free char *raw = need(mem_zalloc(n + 1));
+    const ssize_t len = n > AUTH_MAX ? -EFBIG : base64_decode(text, n, BASE64_JOSE, raw, n);
     json_t *j = len < 0 ? NULL : json_loads(raw, JSON_DECODE_ANY, NULL);
     explicit_bzero(raw, strlen(raw));
     if (!json_is_object(j) && !json_is_null(j))

@@ -14,6 +14,7 @@
 #include "cli/docker/network.h"
 #include "docker.h"
 #include "proto/base/clock.h"
+#include "proto/base/hex.h"
 #include "proto/base/mem.h"
 
 enum { RELEASE_MS = 10000, RELEASE_POLL_MS = 200 };
@@ -314,8 +315,7 @@ static char *random_volume_name(struct call *c) {
     uint8_t random[32];
     char *name = need(arena_alloc(&c->arena, 2 * sizeof random + 1));
     (void) !getrandom(random, sizeof random, 0); /* small reads are never short */
-    for (size_t i = 0; i < sizeof random; i++) snprintf(name + 2 * i, 3, "%02x", random[i]);
-    return name;
+    return hex_encode(random, sizeof random, name);
 }
 
 void docker_create_volume(struct call *c) {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Secret and config endpoints, for the objects of `orlop secret`. The ID is the name; data is never returned. */
 #include <errno.h>
-#include <openssl/evp.h>
 
 #include "bus.pb-c.h"
 #include "cli/core/cli.h"
@@ -9,6 +8,7 @@
 #include "cli/docker/inspect.h"
 #include "docker.h"
 #include "proto/base/mem.h"
+#include "proto/codec/base64.h"
 
 struct contents {
     const Orlop__ContentListAnswer *all;
@@ -107,16 +107,14 @@ static bool parse_body(struct call *c) {
     struct contents *x = c->data;
     if (!call_parse_json_body(c, members)) return false;
     const char *coded = schema_text(c->body, "Data");
-    size_t n = strlen(coded),
-           digits =
-               strspn(coded, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/");
+    const size_t n = strlen(coded);
     uint8_t *data = need(arena_alloc(&c->arena, n + 1));
-    if (n % 4 || n - digits > 2 || coded[digits + strspn(coded + digits, "=")] ||
-        EVP_DecodeBlock(data, (const unsigned char *) coded, (int) n) < 0) {
+    const ssize_t len = base64_decode(coded, n, 0, data, n);
+    if (len < 0) {
         call_refuse(c, 400, "Data must be base64");
         return false;
     }
-    x->sent.data = (ProtobufCBinaryData){.len = n / 4 * 3 - (n - digits), .data = data};
+    x->sent.data = (ProtobufCBinaryData){.len = (size_t) len, .data = data};
     x->sent.name = call_strdup(c, schema_text(c->body, "Name"));
     x->sent.labels =
         docker_json_to_key_values(c, json_object_get(c->body, "Labels"), &x->sent.n_labels);

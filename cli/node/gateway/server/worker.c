@@ -13,6 +13,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "proto/base/timer.h"
 #include "runtime/confine/confine.h"
 
@@ -79,6 +80,7 @@ int worker_confine(const char *api, struct err *err) {
         .socket = api};
     auto_fd int log = fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, 3);
     seed_json_hash();
+    text_preload(); /* for uploaded env files */
     int r = confine_self(&c, err);
     if (r == 0 && log >= 0) (void) dup2(log, STDERR_FILENO); /* restore the worker's own log */
     return r;

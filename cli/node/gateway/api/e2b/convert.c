@@ -2,12 +2,12 @@
 #include "convert.h"
 
 #include <errno.h>
-#include <time.h>
 
 #include "cli/core/cli.h"
 #include "cli/node/gateway/api/http_auth.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/base/timestamp.h"
 #include "proto/model/sandbox.h"
 
 #define ALL_ADDRESSES "0.0.0.0/0"
@@ -211,11 +211,8 @@ json_t *e2b_texts_json(char *const *texts, size_t n) {
 }
 
 json_t *e2b_time_json(int64_t unix_ms) {
-    char date[sizeof "1970-01-01T00:00:00"] = "";
-    struct tm tm;
-    if (gmtime_r(&(time_t){unix_ms / 1000}, &tm))
-        (void) strftime(date, sizeof date, "%Y-%m-%dT%H:%M:%S", &tm);
-    return json_sprintf("%s.%03dZ", date, (int) (unix_ms % 1000));
+    char text[TIMESTAMP_MAX];
+    return json_string(timestamp_of_ms(unix_ms, text));
 }
 
 const char *e2b_state(const Orlop__SandboxInfo *m) {
