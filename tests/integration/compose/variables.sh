@@ -105,6 +105,7 @@ case_roles_and_the_http_api() {
     echo "-- import"
     upload() { post "$1" variable-import "$(printf %b "$2" | basenc --base16 -w0 | jq -R '{app: "uploaded", file: .}')"; }
     expect "the response" '[["A","B"],1]' "$(upload "$tenant" 'A=1\nB="$A 2"\nCOMPOSE_FILE=x\n' | jq -c '[.names, (.warnings | length)]')"
+    expect "UTF-16" '["A"]' "$(upload "$tenant" '\xff\xfeA\x00=\x001\x00' | jq -c .names)"
     expect_match "Latin-1" "line 2: .*save the file as UTF-8" "$(upload "$tenant" 'A=2\nC=\xe9\n')"
     expect_match "an encrypted file" "cannot be decrypted" \
         "$(upload "$tenant" 'A=ENC[AES256_GCM,data:x]\nsops_mac=ENC[AES256_GCM,data:x]\nsops_version=3.9.0\n')"

@@ -47,6 +47,7 @@ case_only_changed_services_restart() {
     serves shop 1
     local web db
     web=$(container shop-web-1) db=$(container shop-db-1)
+    iconv -f UTF-8 -t UTF-16 compose.yaml >wide && mv wide compose.yaml # as Windows tools save it
     echo text >README && push unrelated
     expect_output 0 "is the same as revision" orlop source sync shop
     expect "web after an unrelated commit" "$web" "$(container shop-web-1)"
