@@ -31,6 +31,7 @@
 #include "agent/task/oom.h"
 #include "agent/task/vm_suspension.h"
 #include "agent/volumes/mount_helper.h"
+#include "proto/base/hex.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
@@ -72,7 +73,7 @@ static bool is_container(const Orlop__TaskSpec *t, const char *id) {
     unsigned char digest[32];
     char text[2 * sizeof digest + 1];
     ensure(EVP_Digest(root, strlen(root), digest, NULL, EVP_sha256(), NULL) == 1);
-    for (size_t i = 0; i < sizeof digest; i++) snprintf(text + 2 * i, 3, "%02x", digest[i]);
+    hex_encode(digest, sizeof digest, text);
     return str_eq(text, id);
 }
 

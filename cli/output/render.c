@@ -9,6 +9,7 @@
 #include "cli/core/cli.h"
 #include "cli/core/duration.h"
 #include "proto/base/clock.h"
+#include "proto/base/hex.h"
 #include "proto/base/mem.h"
 #include "proto/model/task_role.h"
 
@@ -96,8 +97,7 @@ static json_t *json_of_enum(const ProtobufCEnumDescriptor *d, int v) {
 
 static json_t *json_of_bytes(const ProtobufCBinaryData *b) {
     char *hex = need(mem_alloc(2 * b->len + 1));
-    for (size_t i = 0; i < b->len; i++) snprintf(hex + 2 * i, 3, "%02x", b->data[i]);
-    hex[2 * b->len] = 0;
+    hex_encode(b->data, b->len, hex);
     json_t *j = json_string(hex);
     mem_free(hex);
     return j;

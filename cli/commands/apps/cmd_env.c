@@ -13,6 +13,7 @@
 #include "env_import.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "proto/model/preview.h"
 #include "proto/validate/variables.h"
 #include "source_commands.h"
@@ -150,11 +151,15 @@ static int change_app(struct cli *cli, const struct usage *usage, Orlop__Variabl
 
 /* --- set ------------------------------------------------------------------------------------- */
 
-static int read_standard_input(size_t max, struct arena *a, ProtobufCBinaryData *ret) {
+static int read_standard_input(size_t max, bool is_text, struct arena *a,
+                               ProtobufCBinaryData *ret) {
+    struct err err = {0};
     auto_free char *data = NULL;
     const int r = fd_read_file(AT_FDCWD, "/dev/stdin", max, &data, &ret->len);
     if (r == -EFBIG) return cli_fail(EXIT_USAGE, "the input is larger than %zu KiB", max >> 10);
     if (r < 0) return cli_fail(EXIT_USAGE, "cannot read the standard input: %s", err_text(r));
+    if (is_text && text_decode(&data, &ret->len, TEXT_KEEP_INVALID, &err) < 0)
+        return cli_fail(EXIT_USAGE, "cannot read the standard input: %s", err.text);
     if (!ret->len)
         return cli_fail(EXIT_USAGE, "the input is empty; check the command that supplies it");
     ret->data = memcpy(need(arena_alloc(a, ret->len + 1)), data, ret->len);
@@ -174,7 +179,7 @@ static int prompt_for_value(Orlop__Variable *v, struct arena *a) {
 static int read_value(Orlop__Variable *v, struct arena *a) {
     ProtobufCBinaryData input = {0};
     if (isatty(STDIN_FILENO)) return prompt_for_value(v, a);
-    const int r = read_standard_input(VARIABLE_VALUE_MAX, a, &input);
+    const int r = read_standard_input(VARIABLE_VALUE_MAX, true, a, &input);
     if (r) return r;
 
     v->value = (char *) input.data;
@@ -213,7 +218,7 @@ static int parse_assignments(const struct args *args, bool are_paths, struct are
         if (needs_input) from_input = v;
     }
     if (!from_input) return 0;
-    return are_paths ? read_standard_input(VARIABLE_FILE_MAX, a, &from_input->data)
+    return are_paths ? read_standard_input(VARIABLE_FILE_MAX, false, a, &from_input->data)
                      : read_value(from_input, a);
 }
 

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <ctype.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -12,7 +11,6 @@
 #include "cli/output/prompt.h"
 #include "cli/output/render.h"
 #include "env_import.h"
-#include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/text.h"
 #include "proto/validate/source_settings.h"
@@ -42,17 +40,17 @@ static int prompt_for_token(struct arena *a, char **ret) {
 /* Such files are often pasted or saved on Windows. ssh needs a key with LF, and with one at its end. */
 static int read_credential(const char *path, bool one_line, struct arena *a, char **ret) {
     auto_free char *text = NULL;
-    size_t n, len = 0;
+    struct err err = {0};
+    size_t len = 0;
     if (!path) return 0;
     if (one_line && str_eq(path, "-") && isatty(STDIN_FILENO)) return prompt_for_token(a, ret);
-    int r = fd_read_file(AT_FDCWD, str_eq(path, "-") ? "/dev/stdin" : path, SOURCE_CREDENTIAL_MAX,
-                         &text, &n);
-    if (r >= 0) r = text_to_utf8(&text, &n);
+    int r = text_read(path, SOURCE_CREDENTIAL_MAX, TEXT_STRICT, &text, &err);
     /* The name is not repeated, since it may be a token that was passed by mistake. */
     if (r < 0 && one_line)
         return cli_fail(EXIT_USAGE, "a token option takes a file, or - for the standard input: %s",
-                        err_text(r));
-    if (r < 0) return cli_fail(EXIT_USAGE, "cannot read %s: %s", path, err_text(r));
+                        err.text);
+    if (r < 0) return cli_fail(EXIT_USAGE, "cannot read %s: %s", path, err.text);
+    const size_t n = strlen(text);
     char *to = *ret = need(arena_alloc(a, n + 2));
     for (const char *c = text + strspn(text, " \t\r\n"); *c; c++)
         if (*c != '\r') to[len++] = *c;

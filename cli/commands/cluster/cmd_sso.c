@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <fcntl.h>
 #include <stdio.h>
 
 #include "cli/client/open.h"
@@ -7,8 +6,8 @@
 #include "cli/core/duration.h"
 #include "cli/output/prompt.h"
 #include "cli/output/render.h"
-#include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
 #include "sso.pb-c.h"
 
 enum { FILE_MAX = 32 << 10 };
@@ -57,14 +56,12 @@ static int check_provider_responds(struct cli *cli, const char *outcome) {
 }
 
 static int read_text_file(const char *path, char **ret) {
-    const int r =
-        fd_read_file(AT_FDCWD, str_eq(path, "-") ? "/dev/stdin" : path, FILE_MAX, ret, NULL);
-    return r < 0 ? cli_fail(EXIT_FAILED, "cannot read %s: %s", path, err_text(r)) : 0;
+    struct err err = {0};
+    const int r = text_read(path, FILE_MAX, TEXT_STRICT, ret, &err);
+    return r < 0 ? cli_fail(EXIT_FAILED, "cannot read %s: %s", path, err.text) : 0;
 }
 
-/* Editors add a byte order mark and line ends. */
 static char *trim_secret(char *text) {
-    if (str_starts(text, "\xef\xbb\xbf")) text += 3;
     text += strspn(text, " \t\r\n");
     for (size_t len = strlen(text); len && strchr(" \t\r\n", text[len - 1]);) text[--len] = '\0';
     return text;

@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "cli/client/client.h"
@@ -21,6 +20,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/base/timestamp.h"
 
 /* ---- load, save ---- */
 
@@ -132,8 +132,8 @@ static const struct usage history_usage = {.line = "image history [OPTIONS] IMAG
 enum { STEP_SHOWN = 45 };
 
 static int64_t parse_timestamp_ms(const char *text) {
-    struct tm t = {0};
-    return text && strptime(text, "%Y-%m-%dT%H:%M:%S", &t) ? (int64_t) timegm(&t) * 1000 : 0;
+    int64_t ms;
+    return timestamp_parse_ms(text, &ms) == 0 ? ms : 0;
 }
 
 static json_t *format_history_command(json_t *value, const struct field_of *of) {

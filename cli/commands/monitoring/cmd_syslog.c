@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "cli/client/open.h"
 #include "cli/commands/subcommand.h"
-#include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/text.h"
 
@@ -28,11 +26,10 @@ static const struct usage disable_usage = {
 
 /* Does nothing if PATH is NULL. */
 static int read_pem(const char *path, char **ret) {
-    size_t len;
+    struct err err = {0};
     if (!path) return 0;
-    int r = fd_read_file(AT_FDCWD, path, PEM_FILE_MAX, ret, &len);
-    if (r >= 0) r = text_to_utf8(ret, &len);
-    if (r < 0) return cli_fail(EXIT_USAGE, "cannot read %s: %s", path, err_text(r));
+    if (text_read(path, PEM_FILE_MAX, TEXT_STRICT, ret, &err) < 0)
+        return cli_fail(EXIT_USAGE, "cannot read %s: %s", path, err.text);
     /* An empty text would mean that the option was not given. */
     if (!strstr(*ret, "-----BEGIN ")) return cli_fail(EXIT_USAGE, "%s is not in PEM format", path);
     return 0;

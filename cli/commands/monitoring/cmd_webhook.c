@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <errno.h>
 #include <fcntl.h>
-#include <openssl/evp.h>
 #include <stdio.h>
 
 #include "cli/client/open.h"
 #include "cli/commands/subcommand.h"
-#include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/text.h"
+#include "proto/codec/base64.h"
 #include "proto/platform/os.h"
 
 #define SECRET_PREFIX "whsec_"
@@ -33,11 +32,9 @@ static const struct usage rm_usage = {.line = "webhook rm NAME...",
 
 static int read_line(const char *path, char **ret) {
     bool in = str_eq(path, "-");
-    size_t n;
-    int r = fd_read_file(AT_FDCWD, in ? "/dev/stdin" : path, WEBHOOK_LINE_MAX, ret, &n);
-    if (r >= 0) r = text_to_utf8(ret, &n);
-    if (r < 0)
-        return cli_fail(EXIT_USAGE, "read %s: %s", in ? "the standard input" : path, err_text(r));
+    struct err err = {0};
+    if (text_read(path, WEBHOOK_LINE_MAX, TEXT_STRICT, ret, &err) < 0)
+        return cli_fail(EXIT_USAGE, "read %s: %s", in ? "the standard input" : path, err.text);
     (*ret)[strcspn(*ret, "\r\n")] = '\0';
     return 0;
 }
@@ -48,21 +45,20 @@ static int read_secret(const char *path, ProtobufCBinaryData *ret) {
     int r = read_line(path, &line);
     if (r) return r;
     const char *text = line + (str_starts(line, SECRET_PREFIX) ? strlen(SECRET_PREFIX) : 0);
-    size_t len = strlen(text), padding = len - strcspn(text, "=");
-    int n = EVP_DecodeBlock(ret->data, (const unsigned char *) text, (int) len);
-    bool readable = text != line && n > 2 && padding <= 2;
+    const ssize_t n =
+        base64_decode(text, strlen(text), BASE64_WRAPPED, ret->data, WEBHOOK_LINE_MAX);
+    bool readable = text != line && n > 0;
     explicit_bzero(line, strlen(line));
     if (!readable)
         return cli_fail(EXIT_USAGE, "invalid secret in %s: expected " SECRET_PREFIX " and Base64",
                         path);
-    ret->len = (size_t) n - padding;
+    ret->len = (size_t) n;
     return 0;
 }
 
 static void print_secret(const ProtobufCBinaryData *key) {
-    unsigned char text[2 * WEBHOOK_KEY_BYTES];
-    EVP_EncodeBlock(text, key->data, (int) key->len);
-    printf(SECRET_PREFIX "%s\n", text);
+    char text[BASE64_SIZE(WEBHOOK_KEY_BYTES)];
+    printf(SECRET_PREFIX "%s\n", base64_encode(key->data, key->len, 0, text));
     explicit_bzero(text, sizeof text);
 }
 

@@ -1,16 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
-#include <time.h>
 
 #include "cli/client/node_programs.h"
 #include "cli/client/open.h"
 #include "cli/commands/subcommand.h"
 #include "cli/core/args.h"
 #include "cli/output/render.h"
-#include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/base/text.h"
+#include "proto/base/timestamp.h"
 #include "proto/ipc/acme.h"
 #include "proto/validate/route_options.h"
 #include "route_acme.h"
@@ -35,12 +34,10 @@ static const struct usage route_retry_usage = {
 /* --- ls -------------------------------------------------------------------------------------- */
 
 static json_t *show_expires(json_t *value, const struct field_of *of) {
-    const time_t t = (time_t) json_integer_value(value);
-    char day[16] = "";
-    struct tm tm;
+    const int64_t t = json_integer_value(value);
+    char day[TIMESTAMP_MAX];
     (void) of;
-    if (t && gmtime_r(&t, &tm)) (void) strftime(day, sizeof day, "%Y-%m-%d", &tm);
-    return need(json_string(day));
+    return need(json_string(t ? timestamp_utc(t, TIMESTAMP_DATE, day) : ""));
 }
 
 static json_t *show_route_state(json_t *value, const struct field_of *of) {
@@ -103,11 +100,10 @@ static char *copy_or_empty_if_none(struct arena *a, const char *text) {
 
 static int read_acme_root_ca(const char *file, struct arena *a, Orlop__Routing *to) {
     auto_free char *text = NULL;
-    size_t n = 0;
-    int r = str_eq(file, "none") ? 0 : fd_read_file(AT_FDCWD, file, ACME_ROOT_MAX - 1, &text, &n);
-    if (r < 0) return cli_fail(EXIT_FAILED, "cannot read %s: %s", file, err_text(r));
-    if (text && (!n || !str_is_utf8(text, n)))
-        return cli_fail(EXIT_FAILED, "%s is not a PEM file", file);
+    struct err err = {0};
+    int r = str_eq(file, "none") ? 0 : text_read(file, ACME_ROOT_MAX - 1, TEXT_STRICT, &text, &err);
+    if (r < 0) return cli_fail(EXIT_FAILED, "cannot read %s: %s", file, err.text);
+    if (text && !*text) return cli_fail(EXIT_FAILED, "%s is not a PEM file", file);
     to->acme_root = need(arena_strdup(a, text ? text : ""));
     return 0;
 }

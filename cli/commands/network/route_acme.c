@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "route_acme.h"
 
-#include <fcntl.h>
-#include <openssl/evp.h>
 #include <stdio.h>
 
-#include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/text.h"
+#include "proto/codec/base64.h"
 #include "proto/ipc/acme.h"
 #include "proto/model/credentials_file.h"
 
@@ -31,12 +29,10 @@ static char *strip_quotes(char *text) {
 /* Prints an error and returns NULL on failure. */
 static char *read_secret_text(const char *file, struct arena *a) {
     auto_free char *text = NULL;
-    size_t n = 0;
-    int r = fd_read_file(AT_FDCWD, str_eq(file, "-") ? "/dev/stdin" : file,
-                         (size_t) 4 * ACME_CREDENTIALS_MAX, &text, &n);
-    if (!r) r = text_to_utf8(&text, &n);
-    if (r >= 0) return need(arena_strdup(a, text));
-    (void) cli_fail(EXIT_FAILED, "cannot read %s: %s", file, err_text(r));
+    struct err err = {0};
+    if (text_read(file, (size_t) 4 * ACME_CREDENTIALS_MAX, TEXT_STRICT, &text, &err) == 0)
+        return need(arena_strdup(a, text));
+    (void) cli_fail(EXIT_FAILED, "cannot read %s: %s", file, err.text);
     return NULL;
 }
 
@@ -57,14 +53,11 @@ static int read_eab_key(const char *file, struct arena *a, ProtobufCBinaryData *
     char *text = read_secret_text(file, a);
     if (!text) return EXIT_FAILED;
     text = strip_quotes(text);
-    size_t n = strcspn(text, "="), padded = (n + 3) / 4 * 4;
-    uint8_t *base64 = memset(need(arena_alloc(a, padded + 1)), '=', padded);
-    for (size_t i = 0; i < n; i++)
-        base64[i] = (uint8_t) (text[i] == '-' ? '+' : text[i] == '_' ? '/' : text[i]);
-    *ret = (ProtobufCBinaryData){n * 3 / 4, need(arena_alloc(a, padded + 1))};
-    if (n % 4 != 1 && !text[n + strspn(text + n, "=")] &&
-        EVP_DecodeBlock(ret->data, base64, (int) padded) > 0)
-        return 0;
+    const size_t n = strlen(text);
+    uint8_t *key = need(arena_alloc(a, n + 1));
+    const ssize_t len = base64_decode(text, n, BASE64_JOSE, key, n);
+    *ret = (ProtobufCBinaryData){len > 0 ? (size_t) len : 0, key};
+    if (len > 0) return 0;
     return cli_fail(EXIT_FAILED, "%s must contain only the HMAC key, in base64url", file);
 }
 

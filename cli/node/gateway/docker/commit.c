@@ -14,6 +14,7 @@
 #include "cli/docker/tar_entry.h"
 #include "cli/operations/containers/commit_config.h"
 #include "docker.h"
+#include "proto/base/hex.h"
 #include "proto/base/mem.h"
 
 enum {
@@ -208,7 +209,7 @@ static void finish_export_pass(struct call *c, struct reading *r, const struct e
     unsigned char sum[EVP_MAX_MD_SIZE];
     char digest[DIGEST_MAX] = "sha256:";
     ensure(EVP_DigestFinal_ex(r->hash, sum, NULL) == 1);
-    for (size_t i = 0; i < 32; i++) snprintf(digest + strlen("sha256:") + 2 * i, 3, "%02x", sum[i]);
+    hex_encode(sum, 32, digest + strlen("sha256:"));
     x->reading = NULL;
     if (!r->whole) {
         if (!why.code)

@@ -13,6 +13,7 @@
 #include "cli/docker/detach_keys.h"
 #include "cli/docker/event.h"
 #include "docker.h"
+#include "proto/base/hex.h"
 #include "proto/base/mem.h"
 
 enum { EXECS_MAX = 1024, FOLLOWED_MAX = 64, ID_BYTES = 32, HOLD_MS = 30000, ACTION_MAX = 1024 };
@@ -230,7 +231,7 @@ static void register_exec(struct call *c) {
     struct exec *e = need(mem_zalloc(sizeof *e));
     size_t n = 0;
     (void) !getrandom(id, sizeof id, 0); /* small reads are never short */
-    for (size_t i = 0; i < sizeof id; i++) snprintf(e->id + 2 * i, 3, "%02x", id[i]);
+    hex_encode(id, sizeof id, e->id);
     e->task = need(mem_strdup(k->found->info->task));
     e->actor = docker_event_actor(k->found->info);
     e->config = json_incref(c->body);

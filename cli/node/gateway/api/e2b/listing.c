@@ -11,6 +11,7 @@
 #include "cli/node/gateway/api/http_auth.h"
 #include "convert.h"
 #include "e2b.h"
+#include "proto/base/timestamp.h"
 #include "proto/http/http1.h"
 
 enum { PAGE_MAX = 100, KEY_MAX = 48, FILTERS_MAX = 64 };
@@ -91,12 +92,10 @@ static int read_metadata_filter(char *text, struct filter *f, struct err *err) {
 }
 
 static int read_time_filter(const char *text, int64_t *ret_ms, struct err *err) {
-    struct tm tm = {0};
-    char *rest = strptime(text, "%Y-%m-%dT%H:%M:%S", &tm);
-    const double fraction = rest && *rest == '.' ? strtod(rest, &rest) : 0;
-    if (!rest || (!str_eq(rest, "Z") && !str_eq(rest, "+00:00")) || fraction >= 1)
-        return err_say(err, -EINVAL, "`startedAfter` must be a time in UTC, as in RFC 3339");
-    *ret_ms = (int64_t) timegm(&tm) * 1000 + (int64_t) (fraction * 1000 + 0.5);
+    struct timespec t;
+    if (timestamp_parse(text, TIMESTAMP_COMPLETE, &t) < 0)
+        return err_say(err, -EINVAL, "`startedAfter` must be a time as in RFC 3339");
+    *ret_ms = (int64_t) t.tv_sec * 1000 + (t.tv_nsec + 500000) / 1000000;
     return 0;
 }
 
