@@ -1,4 +1,5 @@
 pkg_check_modules(cmocka REQUIRED IMPORTED_TARGET cmocka)
+include(${CMAKE_CURRENT_LIST_DIR}/measure.cmake)
 
 # Literals for protobuf-c's char * fields are the bread of the tests.
 add_library(orlop_test_options INTERFACE)
@@ -6,6 +7,11 @@ target_link_libraries(orlop_test_options INTERFACE orlop_options)
 target_compile_options(orlop_test_options INTERFACE -Wno-cast-qual)
 # GCC holds them to all warnings. Clang 14 calls a descriptor unused that is there to be closed at the end of its block.
 target_compile_options(orlop_test_options INTERFACE $<$<C_COMPILER_ID:Clang>:-Wno-error>)
+# A unity group brings files that a test never calls, and they bring the files that the test replaces. The test's definitions come
+# first, and win. The ordinary build of the release gate still rejects a test that needs both.
+if(ORLOP_UNITY)
+  target_link_options(orlop_test_options INTERFACE -Wl,--allow-multiple-definition)
+endif()
 
 # A unit test's own code runs once: to optimise it takes longer than all that this saves.
 add_library(orlop_unit_options INTERFACE)
