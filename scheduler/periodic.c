@@ -66,15 +66,11 @@ static void plan_and_propose(struct periodic *x) {
  * placed on the failed leader's node, or be skipped because an earlier run still appears active. */
 static bool are_node_states_known(struct periodic *x) {
     const struct sched *s = x->measure.sched;
-    void *value;
     if (x->started_idx != s->started_idx)
         x->patient_until_ms = clock_mono_ms() + AGENTS_COLD_MS + AGENTS_LEASE_MS;
     x->started_idx = s->started_idx;
-    for (size_t i = 0;
-         clock_mono_ms() < x->patient_until_ms && map_next(&s->state.nodes, &i, NULL, &value);) {
-        const struct node *n = value;
+    map_each_while (clock_mono_ms() < x->patient_until_ms, const struct node, n, &s->state.nodes)
         if (n->up && !agents_conn(s->agents, n->name)) return false;
-    }
     x->patient_until_ms = 0;
     return true;
 }

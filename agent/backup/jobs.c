@@ -175,8 +175,6 @@ void backup_jobs_init(struct list *jobs, const struct paths *paths) {
 }
 
 void backup_jobs_cancel(struct list *jobs) {
-    list_each (it, jobs) {
-        struct backup_job *j = list_entry(it, struct backup_job, link);
+    list_each_entry (struct backup_job, j, jobs, link)
         if (j->stream) bus_fail(j->stream, ESHUTDOWN, "the agent is shutting down");
-    }
 }

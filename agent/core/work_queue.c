@@ -22,8 +22,7 @@ static struct workq_job *pick_next_job(const struct workq *t) {
     struct workq_job *best = NULL;
     const char *previous_app = NULL;
     size_t fewest = SIZE_MAX;
-    list_each (it, &t->waiting) {
-        struct workq_job *j = list_entry(it, struct workq_job, share.node);
+    list_each_entry (struct workq_job, j, &t->waiting, share.node) {
         if (previous_app && str_eq(j->share.app, previous_app))
             continue; /* it would lose the tie */
         previous_app = j->share.app;

@@ -399,13 +399,10 @@ struct client_set {
 
 static void collect_clients(const struct agent_dns *d, const struct dns_listener *only,
                             struct client_set *ret) {
-    list_each (it, &d->listeners) {
-        struct dns_listener *l = list_entry(it, struct dns_listener, node);
+    list_each_entry (struct dns_listener, l, &d->listeners, node) {
         if (only && l != only) continue;
-        list_each (at, &l->clients) {
-            struct client *c = list_entry(at, struct client, node);
+        list_each_entry (struct client, c, &l->clients, node)
             if (!c->closing && ret->n < array_len(ret->v)) ret->v[ret->n++] = c;
-        }
     }
 }
 

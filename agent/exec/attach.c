@@ -95,10 +95,8 @@ void attach__confirm_and_end(struct session *x) {
 /* ---- a task that starts with its client ---- */
 
 static struct session *find_waiting_session(struct execs *e, const char *task) {
-    list_each (it, &e->sessions) {
-        struct session *x = list_entry(it, struct session, place.node);
+    list_each_entry (struct session, x, &e->sessions, place.node)
         if (x->state == EXEC_STARTING && x->attached && str_eq(x->attached, task)) return x;
-    }
     return NULL;
 }
 

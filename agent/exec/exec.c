@@ -252,9 +252,7 @@ int execs_new(uv_loop_t *loop, struct klink *klink, const struct execs_ops *ops,
 void execs_close(struct execs *e) {
     if (!e || e->closing) return;
     e->closing = true;
-    list_each (it, &e->sessions) {
-        struct session *x = list_entry(it, struct session, place.node);
+    list_each_entry (struct session, x, &e->sessions, place.node)
         if (x->state != EXEC_OVER) session__fail(x, -ESHUTDOWN, "the agent is shutting down");
-    }
     if (list_empty(&e->sessions)) mem_free(e);
 }

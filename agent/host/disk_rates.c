@@ -132,10 +132,8 @@ static void enforce_or_lift_write_limit(const struct disk_rates *d, struct rated
 }
 
 static void update_write_limits(struct disk_rates *d, const struct waiters *w) {
-    void *value;
     pthread_mutex_lock(&d->mutex);
-    for (size_t i = 0; map_next(&d->rated, &i, NULL, &value);) {
-        struct rated *r = value;
+    map_each (struct rated, r, &d->rated) {
         r->blocked_polls = limit_delays_sync_waiters(r, w)
                                ? r->blocked_polls + (r->blocked_polls < POLLS_BEFORE_LIFT)
                                : 0;

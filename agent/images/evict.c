@@ -79,8 +79,7 @@ static void find_images_over_quota(void *ctx) {
 
 void agent_images__evict_over_quota(struct agent_images *a, const struct image_quota *share) {
     if (!share->tenant) return;
-    list_each (it, &a->sheds) {
-        struct eviction *before = list_entry(it, struct eviction, link);
+    list_each_entry (struct eviction, before, &a->sheds, link) {
         if (!str_eq(before->share.tenant, share->tenant)) continue;
         before->again = true;
         before->again_bytes = share->bytes;

@@ -155,11 +155,8 @@ static bool fall_back_or_report_failure(struct fetch *f, const struct agent_imag
 
 /* A waiting task polls, so an old failure that was never collected belongs to a removed task. */
 static void forget_old_failures(struct agent_images *a) {
-    void *v;
-    for (size_t i = 0; map_next(&a->fetches, &i, NULL, &v);) {
-        struct fetch *f = v;
+    map_each (struct fetch, f, &a->fetches)
         if (f->over && (int64_t) uv_now(a->loop) - f->over_ms >= a->failure_ms) remove_fetch(f);
-    }
 }
 
 bool agent_images_start_or_poll_fetch(struct agent_images *a, struct bus_conn *c,

@@ -23,10 +23,8 @@ void incoming_set_staging_dir(struct arrival *v, int stage) {
 }
 
 struct arrival *incoming_find(struct list *all, const char *digest) {
-    list_each (it, all) {
-        struct arrival *v = list_entry(it, struct arrival, link);
+    list_each_entry (struct arrival, v, all, link)
         if (str_eq(v->digest, digest)) return v;
-    }
     return NULL;
 }
 

@@ -44,10 +44,8 @@ static struct agent_images_peer *find_offer_for_peer(const struct agent_images *
                                                      const ProtobufCBinaryData *ticket) {
     struct bus_peer peer = bus_conn_peer(c);
     if (peer.role != ROLE_NODE && peer.role != ROLE_SCHEDULER) return NULL;
-    list_each (it, &a->offers) {
-        struct agent_images_peer *o = list_entry(it, struct agent_images_peer, link);
+    list_each_entry (struct agent_images_peer, o, &a->offers, link)
         if (str_eq(o->node, peer.name) && (!ticket || ticket_matches(o, ticket))) return o;
-    }
     return NULL;
 }
 

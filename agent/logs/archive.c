@@ -65,9 +65,7 @@ static void remove_files(void *ctx) {
 
 static void queue_expired_log_removals(struct log_archive *a) {
     size_t queued = 0;
-    void *value;
-    for (size_t i = 0; map_next(&a->logs, &i, NULL, &value);) {
-        struct retained_log *log = value;
+    map_each (struct retained_log, log, &a->logs) {
         if (log->state == log->on_disk) continue;
         if (queued++ == REMOVALS_MAX) {
             schedule_sweep_within(a, SWEEP_SOON_MS);
@@ -91,12 +89,9 @@ static const char *app_instance_key(const char *app, uint64_t instance, char buf
 }
 
 static void delete_logs_of_removed_app(struct log_archive *a, const Orlop__AppInstance *removed) {
-    void *value;
-    for (size_t i = 0; map_next(&a->logs, &i, NULL, &value);) {
-        struct retained_log *log = value;
+    map_each (struct retained_log, log, &a->logs)
         if (log->info->app_instance == removed->instance && str_eq(log->info->app, removed->app))
             log->state = RETENTION_DELETED;
-    }
 }
 
 static void on_response(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {

@@ -256,10 +256,8 @@ int syslog_sender_add(struct syslog_sender *s, const struct buf *frames,
 void syslog_sender_disown(struct syslog_sender *s, const void *owner) {
     struct list *const lists[] = {&s->unsent, &s->in_flight, &s->acknowledged};
     for (size_t i = 0; i < array_len(lists); i++) {
-        list_each (it, lists[i]) {
-            struct batch *b = list_entry(it, struct batch, link);
+        list_each_entry (struct batch, b, lists[i], link)
             if (b->receipt.owner == owner) b->receipt.owner = NULL;
-        }
     }
 }
 

@@ -22,10 +22,8 @@ void rec__recount_dependants(struct rec *r) {
     for (size_t i = 0; map_next(&r->tasks, &i, NULL, &value);)
         ((struct task *) value)->service->live_dependants = 0;
 
-    for (size_t i = 0; map_next(&r->tasks, &i, NULL, &value);) {
-        const struct task *t = value;
+    map_each (const struct task, t, &r->tasks)
         if (is_live(t->state)) add_to_dependencies(r, t, 1);
-    }
 }
 
 void rec__update_dependants(struct rec *r, const struct task *t, int previous_state) {

@@ -123,8 +123,7 @@ static Orlop__TaskStatus **collect_statuses(struct asession *s, bool shared, str
     char why_not[ERR_TEXT_MAX];
     size_t n = 0;
     if (!v) return NULL;
-    list_each (it, &s->untold) {
-        const struct task *t = list_entry(it, struct task, parts.untold);
+    list_each_entry (const struct task, t, &s->untold, parts.untold) {
         struct ratelimit *limit = shared ? tenant_status_rate_limit(s, t) : NULL;
         if (limit && (ratelimit_delay(limit, AHEAD_US, now_us) ||
                       ratelimit_delay(&s->total_limit, AHEAD_US, now_us)))
@@ -162,12 +161,9 @@ static void clear_unreported_tasks(struct asession *s) {
 }
 
 static void mark_all_unreported(struct asession *s) {
-    void *value;
     clear_unreported_tasks(s);
-    for (size_t i = 0; map_next(&s->core->rec.tasks, &i, NULL, &value);) {
-        struct task *t = value;
+    map_each (struct task, t, &s->core->rec.tasks)
         if (t->st) list_add_tail(&s->untold, &t->parts.untold);
-    }
 }
 
 bool session_send_report(struct asession *s) {

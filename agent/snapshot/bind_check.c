@@ -28,9 +28,7 @@ struct bind_writer {
 const struct bind_writer *bind_list_writable_mounts(struct arena *a, const struct core *core,
                                                     const char *app) {
     const struct bind_writer *list = NULL;
-    void *value;
-    for (size_t i = 0; map_next(&core->rec.tasks, &i, NULL, &value);) {
-        const struct task *t = value;
+    map_each (const struct task, t, &core->rec.tasks) {
         if (!t->st || t->state != TASK_RUNNING || !str_eq(t->st->spec->app, app)) continue;
         const Orlop__Service *def = t->st->spec->spec;
         for (size_t k = 0; !microvm_wanted(def) && k < def->n_mounts; k++) {

@@ -257,8 +257,7 @@ static int assign_memory_dump_dirs(struct capture *c, struct err *err) {
  * them instead of failing. */
 static bool waits_for_standby_copy(const struct capture *c) {
     if (c->request->skip_unchanged) return false;
-    list_each (it, &c->part->captures) {
-        const struct capture *other = list_entry(it, struct capture, link);
+    list_each_entry (const struct capture, other, &c->part->captures, link) {
         if (other->request->skip_unchanged && str_eq(other->request->app, c->request->app) &&
             (other->stills[0] || other->awaited))
             return true;
@@ -462,10 +461,8 @@ static int open_capture_sources(struct capture *c, struct err *err) {
 
 static struct capture_spent *tenant_memory_counter(const struct asnapshots *p,
                                                    const struct tenant_id *owner) {
-    list_each (it, &p->captures) {
-        const struct capture *other = list_entry(it, struct capture, link);
+    list_each_entry (const struct capture, other, &p->captures, link)
         if (owner->set && tenant_eq(&other->owner, owner)) return other->spent;
-    }
     return core_require_alloc(mem_zalloc(sizeof(struct capture_spent)));
 }
 

@@ -127,10 +127,8 @@ const char *snapdir_latest_replica_part_path(const struct core *c, const char *a
                                              const Orlop__SnapPlace *place, const char *root,
                                              char buf[static SNAPDIR_PATH_MAX]) {
     const struct task *last = NULL;
-    void *value;
     if (place->kind == ORLOP__SNAP_PLACE__KIND__MEMORY) return NULL;
-    for (size_t i = 0; map_next(&c->rec.tasks, &i, NULL, &value);) {
-        const struct task *t = value;
+    map_each (const struct task, t, &c->rec.tasks) {
         if (!snapdir_task_matches_replica(t, app, place) ||
             (root && !str_eq(t->st->spec->root, root)))
             continue;

@@ -30,9 +30,7 @@ struct criu_saving {
 static int check_no_other_volume_writer(const struct rec *rec, const struct task *t,
                                         struct err *err) {
     char name[SPEC_NAME_MAX];
-    void *value;
-    for (size_t i = 0; map_next(&rec->tasks, &i, NULL, &value);) {
-        const struct task *o = value;
+    map_each (const struct task, o, &rec->tasks) {
         if (o == t || !o->st || (!task_holds(o) && (task_must_stop(o) || o->state > TASK_CLOSING)))
             continue;
         const char *target = criu_find_shared_written_mount(t->st->spec, o->st->spec);

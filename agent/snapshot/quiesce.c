@@ -327,10 +327,8 @@ void quiesce_thaw_and_run_after_hook(struct quiesce *s, quiesce_done done, void 
 }
 
 void quiesce_cancel_callbacks(struct asnapshots *p, const void *ctx) {
-    list_each (it, &p->stills) {
-        struct quiesce *s = list_entry(it, struct quiesce, link);
+    list_each_entry (struct quiesce, s, &p->stills, link)
         if (s->ctx == ctx) s->done = NULL;
-    }
 }
 
 void quiesce_run_hook_if_resumed(struct asnapshots *p, struct task *t) {

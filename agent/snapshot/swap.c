@@ -178,9 +178,7 @@ static int check_target_not_in_use(const struct swap_job *j, const Orlop__SnapPl
 static uint64_t find_disk_quota(const struct rec *rec, const char *app) {
     const struct tenant_id owner = tenant_of(app);
     const Orlop__TaskSpec *newest = NULL;
-    void *value;
-    for (size_t i = 0; owner.set && map_next(&rec->tasks, &i, NULL, &value);) {
-        const struct task *t = value;
+    map_each_while (owner.set, const struct task, t, &rec->tasks) {
         if (t->st && tenant_eq(&t->st->owner, &owner) &&
             (!newest || t->st->spec->assigned_idx > newest->assigned_idx))
             newest = t->st->spec;

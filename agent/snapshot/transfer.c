@@ -243,10 +243,8 @@ static int check_transfer_limit(const struct asnapshots *p, const char *app, str
 }
 
 bool snap_transfer_is_running_for_move(const struct asnapshots *p, uint64_t move) {
-    list_each (it, &p->packs) {
-        const struct pack_job *j = list_entry(it, struct pack_job, slot.node);
+    list_each_entry (const struct pack_job, j, &p->packs, slot.node)
         if (j->conduit && j->order->move == move) return true;
-    }
     return false;
 }
 
@@ -292,8 +290,7 @@ bool snap_transfer_handle_request(struct asnapshots *p, struct agent_images *ima
 }
 
 void snap_transfer_cancel(struct asnapshots *p) {
-    list_each (it, &p->packs) {
-        struct pack_job *j = list_entry(it, struct pack_job, slot.node);
+    list_each_entry (struct pack_job, j, &p->packs, slot.node) {
         if (j->conduit) stream_pipe_cancel(j->conduit, -ESHUTDOWN, "the agent is shutting down");
         agent_images_revoke_peer(&j->guest);
         if (j->asked) bus_fail(j->asked, ESHUTDOWN, "the agent is shutting down");

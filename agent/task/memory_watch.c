@@ -124,9 +124,7 @@ static void update_rank(struct memory_watch *w, struct task *t) {
 /* Returns whether any container is protected. */
 static bool update_ranks(struct memory_watch *w, bool usage_has_moved) {
     bool any_protected = false;
-    void *value;
-    for (size_t i = 0; map_next(&w->core->rec.tasks, &i, NULL, &value);) {
-        struct task *t = value;
+    map_each (struct task, t, &w->core->rec.tasks) {
         if (!is_running(t)) continue;
 
         const bool is_new = t->parts.ranked_attempt != t->attempt;

@@ -94,9 +94,7 @@ struct siblings {
 
 static struct siblings find_other_replica_tasks(const struct agent *a, const Orlop__TaskSpec *own) {
     struct siblings found = {0};
-    void *value;
-    for (size_t i = 0; map_next(&a->core.rec.tasks, &i, NULL, &value);) {
-        const struct task *t = value;
+    map_each (const struct task, t, &a->core.rec.tasks) {
         const Orlop__TaskSpec *s = t->st ? t->st->spec : NULL;
         if (!s || s->slot != own->slot || !str_eq(s->service, own->service) ||
             !str_eq(s->app, own->app))

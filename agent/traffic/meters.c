@@ -335,10 +335,8 @@ Orlop__NodeErrorRates meters_error_rates(const struct meters *m, int64_t now_ms,
 
 Orlop__NodeCanaries meters_canary_counts(const struct meters *m, struct arena *a) {
     Orlop__NodeCanaries list = ORLOP__NODE_CANARIES__INIT;
-    void *value;
     list.canaries = arena_alloc(a, (map_len(&m->services) + 1) * sizeof *list.canaries);
-    for (size_t i = 0; list.canaries && map_next(&m->services, &i, NULL, &value);) {
-        struct service_meter *s = value;
+    map_each_while (list.canaries, struct service_meter, s, &m->services) {
         Orlop__NodeCanary *c = s->canary_id ? arena_alloc(a, sizeof *c) : NULL;
         if (!c) continue;
         orlop__node_canary__init(c);

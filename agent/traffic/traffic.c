@@ -113,10 +113,8 @@ static void update_all_meters(struct traffic *t) {
 /* False: the set of routes may have changed. */
 static bool update_changed_meters(struct traffic *t) {
     const struct astore *store = t->core->store;
-    void *value;
     if (astore_info(store)->services_dropped != t->services_dropped) return false;
-    for (size_t i = 0; map_next(astore_services(store), &i, NULL, &value);) {
-        const struct astore_object *o = value;
+    map_each (const struct astore_object, o, astore_services(store)) {
         int r = o->serial > t->services_stored ? meters_update_service(&t->meters, o->message) : 0;
         if (r == -EAGAIN) return false;
         if (r < 0) core_fatal("out of memory", r);

@@ -239,15 +239,13 @@ static bool init_task_counters(struct arena *a, const struct task *t, struct cou
 int counters_list_running_tasks(const struct core *c, const char *tenant, bool all,
                                 struct counters *ret) {
     char of[TENANT_FULL_MAX];
-    void *value;
     *ret = (struct counters){.paths = &c->paths, .all = all};
     for (size_t i = 0; i < NODE_COUNTER__COUNT; i++) ret->node[i] = COUNTER_UNKNOWN;
     arena_init(&ret->arena, COUNTERS_BYTES);
     ret->v = arena_alloc(&ret->arena, (map_len(&c->rec.tasks) + 1) * sizeof *ret->v);
     if (!ret->v) return -ENOMEM;
     tenant_full(tenant, "", of);
-    for (size_t i = 0; map_next(&c->rec.tasks, &i, NULL, &value);) {
-        const struct task *t = value;
+    map_each (const struct task, t, &c->rec.tasks) {
         if (!t->st || t->state < TASK_RUNNING || t->state > TASK_STOPPING) continue;
         if (*tenant && !tenant_same(of, t->st->spec->app)) continue;
         if (!init_task_counters(&ret->arena, t, &ret->v[ret->n++])) return -ENOMEM;

@@ -130,10 +130,8 @@ void usage_ring_query(const struct usage_ring *h, const Orlop__UsageHistoryReque
                       struct arena *a, struct series *ret) {
     size_t points = series_point_count(q, h->step_ms) + 1;
     int64_t first = h->step - (int64_t) points + 1;
-    void *value;
     series_init(ret, q, a, h->step_ms, h->step, points);
-    for (size_t i = 0; map_next(&h->rows, &i, NULL, &value);) {
-        const struct hour_row *row = value;
+    map_each (const struct hour_row, row, &h->rows) {
         if (row->last < first || !matches_query(q, row)) continue;
         Orlop__UsageSeries *to =
             series_get_or_create(ret, (struct series_name){row->app, row->service, "", row->slot});

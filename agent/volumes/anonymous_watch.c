@@ -138,9 +138,7 @@ static bool has_watch(const struct watched_task *x, int wd) {
 }
 
 static void handle_event(struct anonymous_watch *w, const struct inotify_event *e) {
-    void *value;
-    for (size_t i = 0; map_next(&w->tasks, &i, NULL, &value);) {
-        struct watched_task *x = value;
+    map_each (struct watched_task, x, &w->tasks) {
         if (x->scanning) {
             x->stale = true;
         } else if (x->unchanged && (e->mask & IN_Q_OVERFLOW || has_watch(x, e->wd))) {

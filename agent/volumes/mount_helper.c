@@ -247,10 +247,8 @@ int mount_helper_new(struct core *core, struct places **ret) {
 }
 
 void mount_helper_close(struct places *p) {
-    void *value;
     if (!p) return;
-    for (size_t i = 0; map_next(&p->all, &i, NULL, &value);) {
-        struct place *x = value;
+    map_each (struct place, x, &p->all) {
         ensure(list_empty(&x->waiting));
         (void) kill(x->helper.pid, SIGKILL); /* reaped by the process that inherits it */
         helper_unwatch(x->watch);

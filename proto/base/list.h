@@ -43,6 +43,14 @@ static inline void list_move_all(struct list *to, struct list *from) {
 }
 #define list_entry(ptr, type, member) container_of(ptr, type, member)
 #define list_each(it, head) for (struct list *it = (head)->next; it != (head); it = it->next)
+/* Declares `TYPE *NAME` for each entry, whose MEMBER links it into the list. */
+#define list_each_entry(type, name, head, member)                                                  \
+    for (type *name = list__entry_after(head, head, offsetof(type, member)); name;                 \
+         name = list__entry_after(head, &name->member, offsetof(type, member)))
+static inline void *list__entry_after(const struct list *head, const struct list *link,
+                                      size_t offset) {
+    return link->next == head ? NULL : (char *) link->next - offset;
+}
 /* The body may delete IT. */
 #define list_each_safe(it, head)                                                                   \
     for (struct list *it = (head)->next, *it##__next = it->next; it != (head);                     \

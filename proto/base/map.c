@@ -118,3 +118,8 @@ int map_next(const struct map *m, size_t *pos, const char **ret_key, void **ret_
     }
     return 0;
 }
+
+void *map_next_value(const struct map *m, size_t *pos) {
+    void *value;
+    return map_next(m, pos, NULL, &value) ? value : NULL;
+}

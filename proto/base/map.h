@@ -37,5 +37,13 @@ static inline size_t map_len(const struct map *m) {
 /* for (size_t i = 0; map_next(&m, &i, &key, &value);) ...  The body may delete the current key
  * only. */
 int map_next(const struct map *m, size_t *pos, const char **ret_key, void **ret_value);
+/* The same for the values alone, which must not be NULL. Returns NULL at the end. */
+void *map_next_value(const struct map *m, size_t *pos);
+
+/* Declares `TYPE *NAME` for each value of MAP, as map_next_value() returns them. The outer loop only holds the position. */
+#define map_each(type, name, map) map_each_while (true, type, name, map)
+#define map_each_while(condition, type, name, map)                                                 \
+    for (size_t name##__pos = 0; name##__pos != SIZE_MAX; name##__pos = SIZE_MAX)                  \
+        for (type * name; (condition) && (name = map_next_value(map, &name##__pos));)
 
 #endif

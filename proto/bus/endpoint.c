@@ -154,8 +154,7 @@ static void evict_handshake_of_busiest_peer(struct endpoint *e) {
     list_each (at, &e->shakes)
         mailbox_count(e->pool->mailbox, &senders,
                       list_entry(at, struct shake, link)->wire->recv_mail.lane);
-    list_each (at, &e->shakes) {
-        struct shake *h = list_entry(at, struct shake, link);
+    list_each_entry (struct shake, h, &e->shakes, link) {
         if (h->wire->recv_mail.lane != senders.lane) continue;
         handshake_abort(h);
         return;

@@ -86,9 +86,7 @@ void peer__evict(struct bus_conn *c, const char *why) {
  * connections. */
 static struct bus_group *largest_tenant_group(const struct bus_listener *l, bool by_bytes) {
     struct bus_group *largest = NULL;
-    void *value;
-    for (size_t i = 0; map_next(&l->members, &i, NULL, &value);) {
-        struct bus_group *g = value;
+    map_each (struct bus_group, g, &l->members) {
         if (g->of_tenant &&
             (!largest || (by_bytes ? g->receiving > largest->receiving : g->n > largest->n)))
             largest = g;
@@ -98,8 +96,7 @@ static struct bus_group *largest_tenant_group(const struct bus_listener *l, bool
 
 /* Evicts G's oldest connection that holds a large receive buffer. */
 static void evict_oldest_receiver(struct bus_group *g) {
-    list_each (it, &g->conns) {
-        struct bus_conn *c = list_entry(it, struct bus_conn, place);
+    list_each_entry (struct bus_conn, c, &g->conns, place) {
         if (!c->receiving) continue;
         peer__evict(c, "too many concurrent large requests");
         return;

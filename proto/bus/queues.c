@@ -20,10 +20,8 @@ static size_t send_buffer_bytes(const struct bus_conn *c) {
 
 static size_t total_send_buffer_bytes(const struct bus *b, bool shared) {
     size_t held = 0;
-    list_each (at, &b->conns) {
-        const struct bus_conn *c = list_entry(at, struct bus_conn, link);
+    list_each_entry (const struct bus_conn, c, &b->conns, link)
         if (has_queued_data(c) && carries_many_clients(c) == shared) held += send_buffer_bytes(c);
-    }
     return held;
 }
 
@@ -44,14 +42,10 @@ bool queues__can_queue_request(const struct bus_conn *c, size_t len) {
 }
 
 static void sum_send_buffers_per_peer(const struct bus *b) {
-    list_each (at, &b->conns) {
-        const struct bus_conn *c = list_entry(at, struct bus_conn, link);
+    list_each_entry (const struct bus_conn, c, &b->conns, link)
         if (c->group) c->group->held = 0;
-    }
-    list_each (at, &b->conns) {
-        const struct bus_conn *c = list_entry(at, struct bus_conn, link);
+    list_each_entry (const struct bus_conn, c, &b->conns, link)
         if (c->group) c->group->held += send_buffer_bytes(c);
-    }
 }
 
 /* The highest rank is evicted first. 3: a peer that fills the budget through many connections, even
@@ -78,8 +72,7 @@ static void close_stalled_nodes(struct bus *b) {
     enum { LIMIT = BUS_QUEUE_BYTES + NAME_QUEUE_MAX };
     if (b->pool.held <= LIMIT) return;
     sum_send_buffers_per_peer(b);
-    list_each (at, &b->conns) {
-        struct bus_conn *c = list_entry(at, struct bus_conn, link);
+    list_each_entry (struct bus_conn, c, &b->conns, link) {
         if (has_queued_data(c) && carries_many_clients(c) && !peer__is_trusted(c) &&
             c->group->held > LIMIT)
             conn__break(c, -EBUSY, "the peer is not reading, and %d MiB are queued for it",
@@ -94,8 +87,7 @@ void queues__close_slow_readers(struct bus *b) {
         struct bus_conn *first = NULL;
         if (!shared && total_send_buffer_bytes(b, false) <= BUS_QUEUE_BYTES) return;
         sum_send_buffers_per_peer(b);
-        list_each (at, &b->conns) {
-            struct bus_conn *c = list_entry(at, struct bus_conn, link);
+        list_each_entry (struct bus_conn, c, &b->conns, link) {
             if (has_queued_data(c) && carries_many_clients(c) == shared &&
                 (!first || is_evicted_before(c, first)))
                 first = c;

@@ -22,8 +22,7 @@ struct share_count {
 
 static inline struct share_count fair_share_count(const struct list *taken, const char *app) {
     struct share_count n = {0};
-    list_each (it, taken) {
-        const struct fair_share *s = list_entry(it, struct fair_share, node);
+    list_each_entry (const struct fair_share, s, taken, node) {
         n.app += strcmp(s->app, app) == 0;
         n.tenant += tenant_same(s->app, app);
         n.group += !tenant_of(s->app).set == !tenant_of(app).set;

@@ -134,10 +134,8 @@ static bool watchdog_is_alive(const struct lease_watchdog *w) {
 }
 
 static struct lease_watchdog *find_watchdog(const struct keeper *k, uint32_t extra_ms) {
-    list_each (it, &k->lease_watchdogs) {
-        struct lease_watchdog *w = list_entry(it, struct lease_watchdog, link);
+    list_each_entry (struct lease_watchdog, w, &k->lease_watchdogs, link)
         if (w->extra_ms == extra_ms) return w;
-    }
     return NULL;
 }
 

@@ -157,9 +157,7 @@ int egress_filter_allow_dns_result(struct egress_filter *f, uint32_t source, con
 }
 
 void egress_filter_expire_dns_results(struct egress_filter *f, int64_t now_mono_ms) {
-    void *value;
-    for (size_t at = 0; map_next(&f->sources, &at, NULL, &value);) {
-        struct source *s = value;
+    map_each (struct source, s, &f->sources) {
         for (size_t i = s->resolved.n; i > 0; i--)
             if (s->resolved.v[i - 1].expires_mono_ms <= now_mono_ms)
                 remove_resolved_address(f, s, i - 1);
@@ -319,8 +317,7 @@ void egress_filter_write_all(struct egress_filter *f, struct buf *out) {
     for (size_t i = 0; i < EGRESS_LEVELS; i++)
         for (size_t at = 0; map_next(&f->policies[i], &at, NULL, &value);)
             egress__add_policy(out, f->cfg, value);
-    for (size_t at = 0; map_next(&f->sources, &at, NULL, &value);) {
-        struct source *s = value;
+    map_each (struct source, s, &f->sources) {
         memset(s->counters, 0, sizeof s->counters);
         egress__add_task_chain(out, &s->chain);
         for (size_t i = 0; i < s->resolved.n; i++)
@@ -367,12 +364,10 @@ static const char *format_denied_destination(const struct source *s,
 
 int egress_filter_report_denials(struct egress_filter *f, egress_denied_cb each, void *arg) {
     char destination[EGRESS_DESTINATION_MAX];
-    void *value;
     if (egress_filter_is_empty(f)) return 0;
     int r = list_nft_set_both_families(f, EGRESS__DENIED, read_denied_counter);
     if (r == 0) r = list_nft_set_both_families(f, EGRESS__SAMPLES, read_denied_sample);
-    for (size_t at = 0; r == 0 && map_next(&f->sources, &at, NULL, &value);) {
-        struct source *s = value;
+    map_each_while (r == 0, struct source, s, &f->sources) {
         if (s->unreported)
             each(arg, s->task, s->unreported, format_denied_destination(s, destination));
         s->unreported = 0;

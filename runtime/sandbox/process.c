@@ -261,10 +261,8 @@ static struct process *find_process_and_lock(const struct request *q, struct err
     const json_int_t pid = json_integer_value(json_object_get(selector, "pid"));
     const char *tag = json_text(selector, "tag");
     pthread_mutex_lock(&lock);
-    list_each (it, &processes) {
-        struct process *p = list_entry(it, struct process, link);
+    list_each_entry (struct process, p, &processes, link)
         if (*tag ? str_eq(tag, json_text(p->start, "tag")) : pid == p->s.pid) return p;
-    }
     pthread_mutex_unlock(&lock);
     (void) (*tag ? err_say(err, -ENOENT, "process with tag %.100s not found", tag)
                  : err_say(err, -ENOENT, "process with pid %lld not found", pid));
@@ -301,8 +299,7 @@ int process_list(struct request *q, struct err *err) {
     json_t *all = json_array();
     (void) err;
     pthread_mutex_lock(&lock);
-    list_each (it, &processes) {
-        const struct process *p = list_entry(it, struct process, link);
+    list_each_entry (const struct process, p, &processes, link) {
         (void) json_array_append_new(
             all, json_pack("{s:i, s:o, s:o*}", "pid", (int) p->s.pid, "config",
                            json_deep_copy(json_object_get(p->start, "process")), "tag",

@@ -54,10 +54,8 @@ static void clear_scanned_entries(struct source *s) {
 }
 
 void scan_clear_source(struct source *s) {
-    void *value;
     clear_scanned_entries(s);
-    for (size_t at = 0; map_next(&s->inodes, &at, NULL, &value);) {
-        struct inode *i = value;
+    map_each (struct inode, i, &s->inodes) {
         content_free_spans(i);
         buf_fini(&i->reflink.extents);
         mem_free(i->extra);

@@ -196,8 +196,7 @@ int execs_process_io(struct execs *e, struct link *l, struct err *err) {
 
 void execs_add_poll_fds(const struct execs *e, const struct link *l, struct watches *w) {
     if (e->n < GUEST_PROCESSES_MAX) watch(w, e->listener, POLLIN);
-    list_each (it, &e->all) {
-        const struct exec *x = list_entry(it, struct exec, node);
+    list_each_entry (const struct exec, x, &e->all, node) {
         watch(w, x->client, POLLIN);
         if (x->relay.process) link_add_relay_poll_fds(l, &x->relay, w);
     }
@@ -207,10 +206,8 @@ void execs_add_poll_fds(const struct execs *e, const struct link *l, struct watc
 
 /* Returns NULL if the client has disconnected, although its process may still produce output. */
 static struct exec *find_exec(struct execs *e, uint64_t process) {
-    list_each (it, &e->all) {
-        struct exec *x = list_entry(it, struct exec, node);
+    list_each_entry (struct exec, x, &e->all, node)
         if (x->relay.process == process) return x;
-    }
     return NULL;
 }
 

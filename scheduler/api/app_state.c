@@ -14,9 +14,7 @@ static bool is_degraded(struct blockers *b, const struct service *svc,
 
 static const char *app_state_from_services(struct blockers *b, const struct app *a) {
     bool settled = true, rests = false, works = false, empty = true;
-    void *value;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        const struct service *svc = value;
+    map_each (const struct service, svc, &a->services) {
         empty &= svc->oneoff ? svc->removed || rule_oneoff_over(svc) : !rule_replicas(svc);
         if (svc->oneoff) continue;
         const Orlop__ServiceStatus *st = describe_service(b->d, svc, false);

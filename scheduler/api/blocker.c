@@ -204,10 +204,8 @@ static char *describe_placement_failure(struct describe *d, const struct err *wh
 }
 
 static bool is_releasing_capacity(const struct service *svc) {
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link)
         if (t->holds && t->node->up && t->want != ORLOP__WANT__WANT_RUN) return true;
-    }
     return false;
 }
 
@@ -310,8 +308,7 @@ static char *unsaved_data_blocker(struct describe *d, const struct task *t) {
 }
 
 static char *removal_blocker(struct blockers *b, const struct service *svc) {
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link) {
         if (leftovers_is_task_on_dead_node(t)) continue;
         char *text = t->unsaved ? unsaved_data_blocker(b->d, t) : blocker_of_task_node(b, t);
         if (*text) return text;
@@ -344,8 +341,7 @@ char *blocker_of_service(struct blockers *b, const struct service *svc,
     if (svc->held) return blocker_of_swap(b->d, svc->app->name);
     if (describe_is_gated(b->d, svc))
         return or_no_blocker(start_condition_blocker(b, svc, update_target(svc)));
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link) {
         starting |= rule_lives(t) && has_replacement(t);
         if (!is_needed_to_settle(t) || (!t->node && ++pending > PENDING_EXAMINED_MAX)) continue;
         char *text = blocker_of_task(b, t);
@@ -369,8 +365,7 @@ int blocker_of_drain(const struct service *svc, struct err *why) {
     struct blockers b = {.d = &d};
     int r = 0;
     arena_init(&d.arena, DESCRIBE_BUDGET_BYTES);
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link) {
         if (!rule_lives(t) || !t->older || !rule_must_leave_node(t->older)) continue;
         const char *text = blocker_of_task(&b, t);
         if (*text)

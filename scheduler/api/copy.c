@@ -167,8 +167,7 @@ static int propose_placement(struct held *h, const struct task *t, const struct 
 /* A lagging node keeps requests waiting, so one tenant may use at most half of the slots. */
 static bool may_defer_another_request(const struct sched *s, const char *app) {
     size_t own = 0, tenants = 0, all = 0;
-    list_each (it, &s->waiting) {
-        struct sched_waiter *w = list_entry(it, struct sched_waiter, link);
+    list_each_entry (struct sched_waiter, w, &s->waiting, link) {
         if (w->turn != relay_if_ready) continue;
         const char *other = container_of(w, struct held, waiter)->payer;
         all++;

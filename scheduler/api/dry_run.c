@@ -240,10 +240,8 @@ static int add_preempted(struct dry *y, const struct task *t) {
 }
 
 static int add_all_preempted_tasks(struct dry *y, const struct state *s) {
-    void *value;
     int r = 0;
-    for (size_t i = 0; !r && map_next(&y->d.s->tasks, &i, NULL, &value);) {
-        const struct task *t = value;
+    map_each_while (!r, const struct task, t, &y->d.s->tasks) {
         if (!y->after || !is_newly_preempted(s, t)) continue;
         if (!y->after->owner.set || tenant_same(y->after->name, t->service->app->name))
             r = add_preempted(y, t);

@@ -91,9 +91,7 @@ static void note_removed_nodes(struct logs *l, const struct app *a) {
 static int64_t runs_deleted_before_ms(const struct service *job) {
     int64_t created_ms[RUNS_EXAMINED] = {0}; /* from the newest run backwards */
     const int64_t now_ms = clock_unix_ms();
-    void *value;
-    for (size_t i = 0; map_next(&job->app->services, &i, NULL, &value);) {
-        const struct service *svc = value;
+    map_each (const struct service, svc, &job->app->services) {
         const Orlop__OneOff *run = svc->removed ? NULL : jobs_run_of(svc);
         if (!run || !str_eq(run->service, job->name) || job->job.runs - run->run >= RUNS_EXAMINED)
             continue;

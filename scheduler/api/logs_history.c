@@ -13,10 +13,8 @@
 
 static bool node_may_have_retained_logs(const struct node *n, const struct app *a) {
     if (app_history_has_logs_on(a, n)) return true;
-    list_each (it, &n->tasks) {
-        const struct task *t = list_entry(it, struct task, node_link);
+    list_each_entry (const struct task, t, &n->tasks, node_link)
         if (t->service->app == a && rule_forgotten(t)) return true;
-    }
     return false;
 }
 

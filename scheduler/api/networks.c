@@ -31,9 +31,7 @@ static int add_containers(const struct state *s, struct arena *a, const struct n
                           const struct app *only, Orlop__NetworkInfo *m) {
     m->containers = arena_alloc(a, (n->n_users + 1) * sizeof *m->containers);
     if (!m->containers) return -ENOMEM;
-    void *value;
-    for (size_t i = 0; map_next(&s->tasks, &i, NULL, &value);) {
-        const struct task *t = value;
+    map_each (const struct task, t, &s->tasks) {
         if (only && t->service->app != only) continue;
         for (size_t k = 0; t->holds && k < t->n_addresses; k++) {
             if (t->addresses[k].network != n->id) continue;
@@ -99,8 +97,7 @@ void api__network_list(struct sched *s, struct bus_stream *stream, const Protobu
     m.networks = arena_alloc(&a, (s->state.networks.n + 1) * sizeof(void *));
     bool ok = m.networks != NULL;
     const struct app *only = state_app(&s->state, r->of_app);
-    list_each (it, &s->state.networks_changed) {
-        const struct network *n = list_entry(it, struct network, changed);
+    list_each_entry (const struct network, n, &s->state.networks_changed, changed) {
         if (!ok || n->retired || !str_eq(r->tenant, n->tenant)) continue;
         if (*r->name && !str_eq(r->name, n->name)) continue;
         if (*r->of_app && !(only && net_is_used(n, only))) continue;

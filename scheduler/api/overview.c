@@ -131,12 +131,10 @@ static int put_app(struct change_feed *b, struct describe *d, const struct app *
     if (leftovers_only(a)) return 0;
     Orlop__AppSummary *m = api__app_summary(d, a);
     Orlop__Overview row = ORLOP__OVERVIEW__INIT;
-    void *value;
     row.apps = &m;
     row.n_apps = 1;
     int r = m ? feed_put(b, FEED_APP, m->name, 0, &row) : -ENOMEM;
-    for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &value);) {
-        const struct service *svc = value;
+    map_each_while (!r, const struct service, svc, &a->services) {
         if (!svc->oneoff) r = put_service(b, d, svc);
         list_each (it, &svc->tasks)
             if (!r) r = put_container(b, d, list_entry(it, struct task, service_link), false);
@@ -184,19 +182,15 @@ static int put_tenant_containers(struct change_feed *b, struct describe *d, cons
     void *value;
     int r = 0;
     for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &value);)
-        list_each (it, &((struct service *) value)->tasks) {
-            const struct task *t = list_entry(it, struct task, service_link);
+        list_each_entry (const struct task, t, &((struct service *) value)->tasks, service_link)
             if (!r && !rule_final(t)) r = put_container(b, d, t, true);
-        }
     return r;
 }
 
 static uint64_t min_read_position(const struct overview *o) {
     uint64_t least = o->board.last;
-    list_each (it, &o->readers) {
-        const struct overview_reader *r = list_entry(it, struct overview_reader, link);
+    list_each_entry (const struct overview_reader, r, &o->readers, link)
         if (r->read < least) least = r->read;
-    }
     return least;
 }
 

@@ -20,8 +20,7 @@ static bool is_open(const struct agents_firewall *f, uint32_t port) {
 
 static const struct agents_firewall *first_firewall_of_service_nodes(const struct describe *d,
                                                                      const struct service *svc) {
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link) {
         const struct agents_firewall *f =
             t->node && rule_lives(t) ? agents_firewall_of(d->agents, t->node->name) : NULL;
         if (f) return f;

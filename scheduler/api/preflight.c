@@ -283,12 +283,9 @@ static struct node_check *add_check(struct preflight *p, const char *node, const
 static void add_port_checks_on_all_nodes(struct preflight *p, const struct state *after,
                                          const Orlop__Service *s) {
     bool publishes = false;
-    void *value;
     for (size_t i = 0; i < s->n_ports; i++) publishes |= is_published_on_every_node(s->ports[i]);
-    for (size_t i = 0; publishes && map_next(&after->nodes, &i, NULL, &value);) {
-        const struct node *n = value;
+    map_each_while (publishes, const struct node, n, &after->nodes)
         if (n->up && !add_check(p, n->name, s->name)) return;
-    }
 }
 
 static void choose_checks(struct preflight *p, const struct state *after, const struct spec *spec) {

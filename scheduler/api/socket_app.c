@@ -56,8 +56,7 @@ static bool has_outside_access_by_pid(const struct task *t) {
     for (size_t i = 0; i < now->n_services; i++)
         if (gains_access_by_shared_pid_ns(t->def->def, now, now->services[i])) return true;
     if (!t->node) return false;
-    list_each (it, &t->node->tasks) {
-        const struct task *o = list_entry(it, struct task, node_link);
+    list_each_entry (const struct task, o, &t->node->tasks, node_link) {
         const char *joined = shared_ns_container(o->def->def->pid_mode);
         if (rule_final(o)) continue;
         if (joined && str_eq(joined, task_container(t, id))) return true;

@@ -75,8 +75,7 @@ static void add_blockers(struct app_status *l, const struct service *svc, Orlop_
 static bool endpoints_pending(const struct describe *d, const struct service *svc) {
     const struct spec_service *wanted = rule_wanted(svc);
     if (!wanted || !wanted->def->n_ports || d->acked_idx >= svc->ver) return false;
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link) {
         if (!t->node || !t->node->up) continue;
         const struct agents_info info = agents_info_of(d->agents, t->node->name);
         if (info.connected && info.acked_idx < svc->ver) return true;
@@ -150,9 +149,7 @@ static bool add_services(struct app_status *l, const struct app *a, bool tasks) 
         const struct service *svc = map_get(&a->services, a->spec->app->services[i]->name);
         if (svc && !svc->removed && !add_service(l, svc, tasks)) return false;
     }
-    void *value;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        const struct service *svc = value;
+    map_each (const struct service, svc, &a->services) {
         bool shown = svc->oneoff ? a->removing
                                  : svc->removed && (a->removing || !all_tasks_await_snapshot(svc));
         if (shown && !add_service(l, svc, tasks)) return false;

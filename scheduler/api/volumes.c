@@ -132,10 +132,8 @@ static int mark_removed_volumes(const struct sched *s, const ProtobufCMessage *r
     Orlop__VolumeListAnswer *m = (void *) sum;
     struct map removed = {0};
     int r = 0;
-    list_each (it, &s->state.volumes_gone) {
-        struct tomb *t = list_entry(it, struct tomb, link);
+    list_each_entry (struct tomb, t, &s->state.volumes_gone, link)
         if (!r) r = map_set(&removed, t->name, t);
-    }
     for (size_t i = 0; i < m->n_volumes; i++) {
         Orlop__VolumeInfo *v = m->volumes[i];
         char full[TENANT_FULL_MAX];
@@ -245,13 +243,10 @@ static bool volume_exists_only_as_record(const struct sched *s, const ProtobufCM
 /* Returns a node on which VOLUME is in use, or NULL. Checked first, because nodes act
  * independently: the others would delete their copies although this one refuses. */
 static const struct node *find_node_using_volume(const struct state *s, const char *volume) {
-    void *value;
     if (locality_is_missing(s, volume)) return NULL; /* its containers only wait for it */
-    for (size_t i = 0; map_len(&s->nodes) > 1 && map_next(&s->tasks, &i, NULL, &value);) {
-        const struct task *t = value;
+    map_each_while (map_len(&s->nodes) > 1, const struct task, t, &s->tasks)
         if (t->node && t->holds && !rule_final(t) && volname_is_mounted_by_task(t, volume))
             return t->node;
-    }
     return NULL;
 }
 

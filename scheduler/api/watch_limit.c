@@ -9,8 +9,7 @@
 int watch_limit_acquire(struct sched *s, struct watch_slot *p, const char *app, struct err *why) {
     size_t own = 0, tenants = 0, all = 0;
     p->tenant = tenant_of(sched_payer(s, app));
-    list_each (it, &s->held) {
-        const struct watch_slot *other = list_entry(it, struct watch_slot, link);
+    list_each_entry (const struct watch_slot, other, &s->held, link) {
         all++;
         tenants += other->tenant.set;
         own += other->tenant.set && tenant_eq(&other->tenant, &p->tenant);

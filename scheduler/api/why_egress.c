@@ -34,8 +34,7 @@ static void explain_policies(struct why *w, const struct task *t) {
 void why_egress_denials(struct why *w, const struct service *svc, const struct task *only) {
     const struct task *last = NULL;
     unsigned n = 0;
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link) {
         bool wanted = only ? t == only : !t->newer;
         const struct denials *d = wanted ? denials_of(w->sched->agents, t) : NULL;
         if (!d || n++ >= TASKS_MAX) continue;

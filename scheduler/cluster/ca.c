@@ -164,10 +164,8 @@ static void init_closed(void *ctx, struct bus_stream *stream, const struct err *
 
 /* Uses this machine's existing node name, or else its host name. */
 static void choose_own_node_name(const struct sched *s, char ret[static CERT_NAME_MAX + 1]) {
-    void *value;
     *ret = 0;
-    for (size_t i = 0; map_next(&s->state.nodes, &i, NULL, &value);) {
-        const struct node *n = value;
+    map_each (const struct node, n, &s->state.nodes) {
         if (n->up || !*ret) snprintf(ret, CERT_NAME_MAX + 1, "%s", n->name);
         if (n->up) return;
     }

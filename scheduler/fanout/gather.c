@@ -30,8 +30,7 @@ struct gathering {
  * enough to leave room for an administrator. */
 static bool has_memory_budget(const struct sched *s, struct tenant_id owner, bool viewer) {
     size_t own = 0, group = 0, most = viewer ? GATHERINGS_BYTES / 4 : GATHERINGS_BYTES / 2;
-    list_each (it, &s->gatherings) {
-        const struct gathering *x = list_entry(it, struct gathering, share.node);
+    list_each_entry (const struct gathering, x, &s->gatherings, share.node) {
         if (tenant_eq(&x->share.owner, &owner)) own += x->g.arena.used;
         if (x->share.owner.set == owner.set) group += x->g.arena.used;
     }

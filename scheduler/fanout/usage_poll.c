@@ -57,8 +57,7 @@ static struct usage_query *find_or_add_node_query(struct measure *m, const char 
 static void queue_autoscaled_tasks_if_due(struct measure *m, const struct service *svc) {
     const Orlop__Service *def = scale_def_if_autoscaled(svc);
     if (!def || m->seconds % (uint64_t) (samples_period_ms(def->autoscale) / 1000)) return;
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link) {
         struct usage_query *q = rule_serving(t) ? find_or_add_node_query(m, t->node->name) : NULL;
         if (q && !q->call && strv_add(&q->tasks, t->id) == 0)
             q->accepted |= def->autoscale->requests != 0;

@@ -33,10 +33,8 @@ const struct spec *legacy_next_fallback(const struct app *a, size_t *pos) {
 }
 
 static bool has_started(const struct service *svc, const struct spec_service *def) {
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link)
         if (rule_started(t) && spec_is_alike(t->def, def)) return true;
-    }
     return svc->has_worked;
 }
 
@@ -140,8 +138,7 @@ static void accept_if_job(struct service *svc) {
 void accepted__promote_ready_candidates(struct app *a) {
     bool updating = false;
     void *value;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        struct service *svc = value;
+    map_each (struct service, svc, &a->services) {
         const struct spec_service *def = svc->legacy.spec ? spec_find(a->spec, svc->name) : NULL;
         updating |= (svc->update.phase && !staged_will_remove_service(svc)) ||
                     added_service_delays_jobs(svc);
@@ -199,14 +196,11 @@ void legacy_after_deployment(struct app *a, const Orlop__AppApplyRequest *r, boo
     const enum spec_cause cause = legacy_cause(a, r);
     const bool goes_back = cause == SPEC_RESTORE ? changed && restore_cancels_pending_release(a, r)
                                                  : cause != SPEC_DEPLOY;
-    void *value;
     /* The user has asked for what a revert deployed, or retries removals that failed. */
     *a->spec->revert_reason = '\0';
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        struct service *svc = value;
+    map_each (struct service, svc, &a->services)
         if (svc->legacy.spec)
             svc->legacy.withdrawn = !is_included(r, svc) && (goes_back || svc->legacy.withdrawn);
-    }
     restore_repeated_migrations(a, r);
     accepted__promote_ready_candidates(a);
     accept_partial_release(a, r);

@@ -82,8 +82,7 @@ static void put_services(struct draft *x, const struct app *a) {
 
 static struct spec *oldest_accepted_spec(const struct app *a) {
     struct spec *oldest = a->spec;
-    void *svc;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &svc);)
+    map_each (struct service, svc, &a->services)
         if (accepted_has_candidate(svc) && accepted_spec_of(svc)->revision < oldest->revision)
             oldest = accepted_spec_of(svc);
     return oldest;
@@ -98,10 +97,8 @@ static bool collides_in(const Orlop__App *app, const Orlop__Service *def) {
 /* Takes networks, ports, dependencies and container names from the one revision P, where they are consistent. */
 static void copy_ports_and_dependencies(struct draft *x, const struct spec *p) {
     static char none[] = "";
-    void *value;
     draft_use_networks(x, p);
-    for (size_t i = 0; map_next(&x->services, &i, NULL, &value);) {
-        Orlop__Service *def = value;
+    map_each (Orlop__Service, def, &x->services) {
         const struct spec_service *found = spec_find(p, def->name);
         const Orlop__Service *then = found ? arena_copy(x->arena, &found->def->base) : NULL;
         if (then) {

@@ -44,9 +44,7 @@ bool legacy_is_added(const struct service *svc) {
 
 bool added_service_delays_jobs(const struct service *svc) {
     if (!legacy_is_added(svc)) return false;
-    void *value;
-    for (size_t i = 0; map_next(&svc->app->services, &i, NULL, &value);) {
-        const struct service *other = value;
+    map_each (const struct service, other, &svc->app->services) {
         const struct spec_service *was = spec_find(svc->legacy.spec, other->name);
         const struct spec_service *is = rule_wanted(other);
         if (was && is_long_running(is) && !spec_is_alike(was, is) && !other->update.phase &&
@@ -69,10 +67,8 @@ bool added_service_survives_revert(const struct service *svc) {
     if (!legacy_is_added(svc) || takes_over_route_or_port(svc->legacy.spec, rule_wanted(svc)->def))
         return false;
     const bool stateful = !update_is_stateless(svc);
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link)
         if (data_in_task(t) || (stateful && rule_healthy(t) && !t->status.failures)) return true;
-    }
     return false;
 }
 

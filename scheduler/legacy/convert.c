@@ -15,8 +15,7 @@
 #include <string.h>
 
 static bool is_unfinished(const struct app *a) {
-    void *svc;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &svc);)
+    map_each (struct service, svc, &a->services)
         if (accepted_has_candidate(svc)) return true;
     return a->spec->requested != NULL;
 }
@@ -126,9 +125,7 @@ static int convert_unfinished(struct app *a) {
     spec_unref(accepted);
     if (r < 0) return r;
 
-    void *value;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        struct service *svc = value;
+    map_each (struct service, svc, &a->services) {
         svc->trial = trial_of(svc, a->release.accepted, a->release.newest);
 
         const char *failure = spec_find(a->release.newest, svc->name) ? failure_of(svc) : NULL;
@@ -149,9 +146,7 @@ static int convert_app(struct app *a) {
         candidate_set_accepted(a, a->spec);
     }
 
-    void *value;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        struct service *svc = value;
+    map_each (struct service, svc, &a->services) {
         const struct spec_service *def = spec_find(a->release.accepted, svc->name);
         /* These versions did not record it for migrations. One that a candidate follows is taken to have succeeded. */
         if (def && def->awaited)
@@ -172,8 +167,7 @@ int legacy_upgrade(struct state *s, uint32_t rules) {
 
     if (s->rules < RULES_ACCEPTED)
         s->rules = RULES_ACCEPTED; /* the conversion starts from that version */
-    void *a;
-    for (size_t i = 0; map_next(&s->apps, &i, NULL, &a);)
+    map_each (struct app, a, &s->apps)
         if (legacy_applies(a) && convert_app(a) < 0) return -ENOMEM;
     return 0;
 }

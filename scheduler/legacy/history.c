@@ -30,9 +30,7 @@ const struct spec *legacy_as_accepted(const struct app *a, const struct spec *p)
 
 struct spec *legacy_served_revision(const struct app *a) {
     struct spec *served = NULL;
-    void *value;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        const struct service *svc = value;
+    map_each (const struct service, svc, &a->services) {
         struct spec *p =
             accepted_has_candidate(svc) && !svc->legacy.withdrawn ? accepted_spec_of(svc) : NULL;
         if (p && (!served || p->revision < served->revision)) served = p;

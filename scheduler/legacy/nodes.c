@@ -26,10 +26,8 @@ int compat_check_placement(const struct node *n, const struct spec_service *def,
 /* Returns CODE if the release of a node, or of one that is up, lacks the state version VERSION. */
 static int check_nodes(const struct state *s, uint32_t version, bool only_up, int code,
                        struct err *why) {
-    list_each (it, &s->nodes_changed) {
-        const struct node *n = list_entry(it, struct node, changed);
+    list_each_entry (const struct node, n, &s->nodes_changed, changed)
         if ((n->up || !only_up) && n->inventory->rules < version) return refuse(n, code, why);
-    }
     return 0;
 }
 

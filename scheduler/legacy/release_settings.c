@@ -139,8 +139,7 @@ static bool outlives_rejection(const struct undo *u, const struct spec_service *
     const struct service *svc = map_get(&u->app->services, def->def->name);
     if (!svc || !rule_wanted(svc) || def->once || def->def->schedule) return false;
     const bool added = !spec_find(u->before, svc->name);
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link) {
         const bool serves = rule_healthy(t) && !t->status.failures &&
                             legacy_update_is_stable(t, u->app->state->now_ms, NULL) &&
                             spec_is_alike(t->def, def) && !canary_is_unproven(t);
@@ -228,8 +227,7 @@ static bool select_deployment(struct undo *u, size_t index) {
     u->after = app_history_at(u->app, index);
     u->before = app_history_at(u->app, index + 1);
     if (u->failed) return is_part_of_update(u, u->failed);
-    void *svc;
-    for (size_t i = 0; map_next(&u->app->services, &i, NULL, &svc);)
+    map_each (struct service, svc, &u->app->services)
         if (is_part_of_update(u, svc)) return true;
     return false;
 }

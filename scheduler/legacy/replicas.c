@@ -115,10 +115,8 @@ bool legacy_rule_move_cancelled(const struct task *t) {
 static uint32_t count_slots_with_two_tasks(const struct service *svc) {
     struct slots seen = {0};
     uint32_t n = 0;
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link)
         if (rule_lives(t) && !slots_add(&seen, t->slot)) n++;
-    }
     return n;
 }
 
@@ -199,10 +197,8 @@ static int64_t started_ms(const struct task *t) {
 int64_t legacy_rule_next_update_step_ms(const struct service *svc) {
     int64_t last = 0, delay = (int64_t) update_config(svc)->delay_ms;
     if (!delay) return 0;
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link)
         if (rule_current(t) && started_ms(t) > last) last = started_ms(t);
-    }
     return last && last <= INT64_MAX - delay ? last + delay : 0;
 }
 
@@ -223,8 +219,7 @@ static int64_t spare_unavailability_budget(const struct state *s, const struct t
     uint32_t ready = 0;
     struct slots seen = {0};
     const struct wish wish = rule_desired(victim->service);
-    list_each (it, &victim->service->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &victim->service->tasks, service_link) {
         if (t != victim && rule_desires(&wish, t->slot) && legacy_update_counts(t, s->now_ms) &&
             slots_add(&seen, t->slot))
             ready++;

@@ -100,8 +100,7 @@ static int list_completed_migrations(const struct app *a, struct map *ret) {
 static int keep_migration_completed(struct service *svc) {
     const struct spec_service *def = svc ? rule_wanted(svc) : NULL;
     if (!def || state__has_completed_hash(svc, def->hash)) return 0;
-    list_each (it, &svc->tasks) {
-        struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (struct task, t, &svc->tasks, service_link) {
         if (t->newer || !rule_final(t)) continue;
         if (t->holds) return 0; /* its resources are accounted for by its present definition */
         if (task__set_addresses(t, NULL, 0) < 0) return -ENOMEM;
@@ -133,12 +132,9 @@ static int deploy_accepted(struct app *a, const struct spec *networks, const cha
 
 /* Accepts the added services that must survive the revert which FAILED causes. */
 static void keep_added_services_with_data(const struct service *failed) {
-    void *value;
-    for (size_t i = 0; map_next(&failed->app->services, &i, NULL, &value);) {
-        struct service *svc = value;
+    map_each (struct service, svc, &failed->app->services)
         if (svc != failed && added_service_survives_revert(svc))
             spec_unref(steal_ptr(&svc->legacy.spec));
-    }
 }
 
 static int revert_failed_new_service(struct service *svc, const char *reason) {

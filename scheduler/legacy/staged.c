@@ -113,10 +113,8 @@ static void keep_routes(struct stage *x, Orlop__Service *def, const Orlop__Servi
 }
 
 static bool surplus_replicas_have_data(const struct service *svc, uint32_t replicas) {
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link)
         if (t->slot > replicas && data_in_anonymous_volumes(t)) return true;
-    }
     return false;
 }
 

@@ -117,8 +117,7 @@ bool legacy_update_never_listened(const struct task *t, int64_t now_ms) {
 
 /* A replica of the new revision has shown that it can run for WATCH_MS. */
 static bool is_tried(const struct service *svc, int64_t now_ms, int64_t watch_ms) {
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link) {
         if (rule_lives(t) && t->ready_ms && now_ms >= t->ready_ms + watch_ms && rule_current(t) &&
             rule_ready(t))
             return true;
@@ -373,8 +372,7 @@ static bool is_expected_back(const struct task *t) {
 bool legacy_update_has_served(const struct service *svc, const struct spec *old) {
     if (legacy_is_added(svc)) return false;
     const struct spec_service *def = old ? spec_find(old, svc->name) : NULL;
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link) {
         /* A revision is no worse for its node being down. */
         bool serves =
             state_version_at_least(svc, RULES_LAST_GOOD) ? rule_healthy(t) : rule_serving(t);

@@ -11,9 +11,7 @@
 
 /* Version 2 reads fields that older schedulers left out of their snapshots, so the entry sets them everywhere. */
 static void reset_status_fields_for_v2(struct state *s, const Orlop__EntryRules *e) {
-    void *value;
-    for (size_t i = 0; map_next(&s->tasks, &i, NULL, &value);) {
-        struct task *t = value;
+    map_each (struct task, t, &s->tasks) {
         if (t->status.n_silent_ports) state__touch_service(s, t->service);
         t->status.n_silent_ports = 0;
         task__set_anonymous(t, false);
@@ -31,9 +29,7 @@ int compat_complete_upgrade_entry(const struct state *s, struct arena *a, Orlop_
     e->anonymous_unchanged = arena_alloc(a, size);
     if (!e->anonymous || !e->anonymous_unchanged) return -ENOMEM;
 
-    void *value;
-    for (size_t i = 0; map_next(&s->tasks, &i, NULL, &value);) {
-        const struct task *t = value;
+    map_each (const struct task, t, &s->tasks) {
         if (t->status.anonymous) e->anonymous[e->n_anonymous++] = t->id;
         if (t->status.anonymous_unchanged)
             e->anonymous_unchanged[e->n_anonymous_unchanged++] = t->id;

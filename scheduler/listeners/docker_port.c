@@ -189,10 +189,8 @@ static void on_sweep(void *ctx) {
 static void evict_unauthenticated(struct docker_port *p) {
     struct tls_pipe *pipes[DOCKER_PORT_HANDSHAKES + 1];
     size_t n = 0;
-    list_each (it, &p->clients) {
-        const struct port_client *k = list_entry(it, struct port_client, link);
+    list_each_entry (const struct port_client, k, &p->clients, link)
         if (!k->slot) pipes[n++] = k->pipe;
-    }
     end_client(tls_pipe_choose_to_evict(pipes, n));
 }
 

@@ -85,8 +85,7 @@ static void lease_free(void *ctx) {
 static void end_streams_of_invalid_tokens(struct http_port *p) {
     struct sched *s = p->sched;
     int64_t now_ms = sched_now_ms(s);
-    list_each (it, &p->leases) {
-        struct lease *l = list_entry(it, struct lease, link);
+    list_each_entry (struct lease, l, &p->leases, link) {
         if (identities_find_bearer_token(&s->state, l->hash, now_ms))
             l->grace_until_ms = 0;
         else if (s->ready || clock_mono_ms() > l->grace_until_ms)

@@ -37,9 +37,7 @@ void fit_misses_add(struct map *misses, const struct place *p) {
 }
 
 void fit_misses_clear(struct map *misses) {
-    void *value;
-    for (size_t i = 0; map_next(misses, &i, NULL, &value);) {
-        struct fit_miss *miss = value;
+    map_each (struct fit_miss, miss, misses) {
         mem_free(miss->tally);
         mem_free(miss);
     }

@@ -265,9 +265,7 @@ static int split_classes(struct fit_nodes *x, const uint16_t *values, uint16_t *
 
 /* The new classes, from FIRST on, inherit their parents' cached query results. */
 static int inherit_results(struct fit_nodes *x, uint32_t first, const uint16_t *parent) {
-    void *value;
-    for (size_t i = 0; map_next(&x->questions, &i, NULL, &value);) {
-        struct fit_results *a = value;
+    map_each (struct fit_results, a, &x->questions) {
         uint16_t *more = mem_resize(a->of_class, x->n_classes, sizeof *more);
         if (!more) return -ENOMEM;
         for (uint32_t c = first; c < x->n_classes; c++) more[c] = more[parent[c]];
@@ -323,13 +321,11 @@ static int make_columns(struct fit_nodes *x) {
 
 int fit_nodes_init(struct fit_nodes *x, struct state *s) {
     size_t n = map_len(&s->nodes);
-    void *value;
     ensure(n);
     x->derived = &s->derived;
     x->pack = s->placing.pack;
     x->rows = mem_array(n, sizeof *x->rows);
-    for (size_t i = 0; x->rows && map_next(&s->nodes, &i, NULL, &value);) {
-        struct node *node = value;
+    map_each_while (x->rows, struct node, node, &s->nodes) {
         x->rows[x->n_rows++] = (struct fit_row){.filling = place__utilization(node),
                                                 .cpu_millis = place_policy_cpu_millis(node),
                                                 .memory_bytes = place_policy_memory_bytes(node),

@@ -98,12 +98,9 @@ static Orlop__Entry *as_entry(struct report *r, const struct node *n) {
 static int apply_simulated_statuses(struct state *s, const struct app *a, int64_t now_ms,
                                     struct report *r, Orlop__Entry **list) {
     size_t n = 0;
-    void *value;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        const struct service *svc = value;
+    map_each (const struct service, svc, &a->services) {
         bool job = is_awaited(svc);
-        list_each (it, &svc->tasks) {
-            const struct task *t = list_entry(it, struct task, service_link);
+        list_each_entry (const struct task, t, &svc->tasks, service_link) {
             if (n == REPORTS_MAX) break;
             if (!simulate_status(t, job, now_ms, &r[n].said)) continue;
             list[n] = as_entry(&r[n], t->node);
@@ -200,9 +197,7 @@ static bool deploys_service(const Orlop__AppApplyRequest *q, const char *name) {
 static int promote_next_canary(struct state *s, const char *app, const Orlop__AppApplyRequest *q,
                                int64_t now_ms) {
     const struct app *a = state_app(s, app);
-    void *value;
-    for (size_t i = 0; a && map_next(&a->services, &i, NULL, &value);) {
-        const struct service *svc = value;
+    map_each_while (a, const struct service, svc, &a->services) {
         if (!canary_is_undecided(svc) || trial_is_stopped(svc) || !deploys_service(q, svc->name))
             continue;
         Orlop__EntryCanaryVerdict verdict = ORLOP__ENTRY_CANARY_VERDICT__INIT;

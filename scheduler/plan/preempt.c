@@ -87,8 +87,7 @@ static bool is_leaving(const struct search *s, const struct task *t) {
 static size_t list_candidates(const struct search *s, const struct node *n, struct node *then,
                               struct candidate *ret, uint64_t *mates) {
     size_t count = 0;
-    list_each (it, &n->tasks) {
-        const struct task *t = list_entry(it, struct task, node_link);
+    list_each_entry (const struct task, t, &n->tasks, node_link) {
         *mates += t->service == s->x.svc && place__counts_as_replica(t);
         if (is_leaving(s, t)) {
             adjust_reserved_resources(then, rule_resource_reservation(t->def), -1);
@@ -155,10 +154,9 @@ static int search_nodes(struct search *s) {
     const struct node *home = place__required_node(&s->x, s->joined),
                       *sole = home ? home : s->x.only;
     size_t found = 0;
-    void *n;
     if (sole) return evaluate_node(s, sole);
     if (s->p->preempting.in_vain == PREEMPT_PLAN_MAX) return 0;
-    for (size_t i = 0; found < PREEMPT_NODES_MAX && map_next(&s->x.s->nodes, &i, NULL, &n);) {
+    map_each_while (found < PREEMPT_NODES_MAX, struct node, n, &s->x.s->nodes) {
         int r = evaluate_node(s, n);
         if (r < 0) return r;
         found += (size_t) r;

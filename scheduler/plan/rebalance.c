@@ -64,10 +64,8 @@ int rebalance_find_moves(const struct state *s, struct arena *a, Orlop__NodeMove
     struct loads loads = {0};
     Orlop__NodeMove **v = arena_alloc(a, REBALANCE_MAX * sizeof *v);
     int r = v ? 0 : -ENOMEM;
-    void *value;
     *ret_n = 0;
-    for (size_t i = 0; !r && *ret_n < REBALANCE_MAX && map_next(&s->tasks, &i, NULL, &value);) {
-        const struct task *t = value;
+    map_each_while (!r && *ret_n < REBALANCE_MAX, const struct task, t, &s->tasks) {
         const struct node *to =
             may_move(t) && !shares_namespaces(t->service) ? find_better_node(s, t, &loads) : NULL;
         if (!to) continue;

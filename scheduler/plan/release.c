@@ -12,10 +12,8 @@
 enum { RETRY_REFUSED_MS = 2000 };
 
 static bool has_started(const struct service *svc, const struct spec_service *def) {
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link)
         if (rule_lives(t) && rule_started(t) && spec_is_alike(t->def, def)) return true;
-    }
     return false;
 }
 
@@ -74,9 +72,7 @@ static enum trial_result judge(struct gate_memo *gates, const struct service *sv
 static void judge_candidate(struct gate_memo *gates, const struct app *a, int64_t now_ms,
                             struct verdict *v) {
     const struct service *open = NULL;
-    void *value;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        const struct service *svc = value;
+    map_each (const struct service, svc, &a->services) {
         if (!svc->trial || judge(gates, svc, now_ms, v) != TRIAL_OPEN) continue;
         if (!open || trial_is_stopped(svc)) open = svc;
     }
@@ -88,9 +84,7 @@ static void judge_candidate(struct gate_memo *gates, const struct app *a, int64_
 
 static void judge_failed_candidate(const struct app *a, int64_t now_ms, struct verdict *v) {
     v->what = VERDICT_REJECT;
-    void *value;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        const struct service *svc = value;
+    map_each (const struct service, svc, &a->services) {
         if (!trial_is_changing_data(svc, now_ms)) continue;
 
         struct update_count c;
@@ -127,8 +121,7 @@ void plan_release_verdict(struct gate_memo *gates, const struct app *a, int64_t 
     }
 
     /* An acceptance or a rejection includes the joins. */
-    void *svc;
-    for (size_t i = 0; !verdict_is_due(ret) && map_next(&a->services, &i, NULL, &svc);)
+    map_each_while (!verdict_is_due(ret), struct service, svc, &a->services)
         if (trial_must_join(svc, now_ms)) ret->what = VERDICT_JOIN;
 }
 

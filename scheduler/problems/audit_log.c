@@ -195,8 +195,7 @@ Orlop__AuditRecord **audit_log_list(const struct audit_log *log, struct arena *a
     if (!records) return NULL;
 
     size_t n = 0;
-    list_each (it, &log->rows) {
-        struct row *row = list_entry(it, struct row, link);
+    list_each_entry (struct row, row, &log->rows, link) {
         records[n] = row->template->m;
         records[n].time_unix_ms = row->time_ms;
         records[n].target = row->target;
@@ -207,9 +206,7 @@ Orlop__AuditRecord **audit_log_list(const struct audit_log *log, struct arena *a
 }
 
 void audit_log_clear(struct audit_log *log) {
-    void *value;
-    for (size_t i = 0; map_next(&log->groups, &i, NULL, &value);) {
-        struct group *g = value;
+    map_each (struct group, g, &log->groups) {
         list_each_safe (it, &g->rows) row_free(log, list_entry(it, struct row, group_link));
         mem_free(g);
     }

@@ -84,12 +84,9 @@ static bool failed_around(const struct node *n, int64_t since_ms) {
  * node explains only what began at about the time of the failure. Neither explains an older problem. */
 const struct node *problem_find_down_node(const struct service *svc, int64_t since_ms) {
     const struct node *of_app = NULL;
-    void *value;
-    for (size_t i = 0; map_next(&svc->app->state->nodes, &i, NULL, &value);) {
-        const struct node *n = value;
+    map_each (const struct node, n, &svc->app->state->nodes) {
         if (n->up || since_ms < n->down_ms - CAUSE_BEFORE_MS) continue;
-        list_each (it, &n->tasks) {
-            const struct task *t = list_entry(it, struct task, node_link);
+        list_each_entry (const struct task, t, &n->tasks, node_link) {
             if (t->service == svc && rule_lives(t)) return n;
             if (t->service->app == svc->app && failed_around(n, since_ms)) of_app = n;
         }
@@ -164,8 +161,7 @@ static const struct problem *find_own_fault(const struct search *x) {
 /* Both keep a replica from starting, so they explain nothing about a service whose replicas all run. */
 static const struct problem *find_missing_input(const struct search *x) {
     char key[PROBLEM_KEY_MAX], app[TENANT_FULL_MAX];
-    list_each (it, &x->svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &x->svc->tasks, service_link) {
         if (!rule_lives(t) || t->status.state >= ORLOP__TASK_STATE__RUNNING) continue;
 
         const struct problem *p = NULL;

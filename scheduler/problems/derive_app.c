@@ -63,8 +63,7 @@ static bool keeps_crashing_late(const struct task *t, int64_t now_ms) {
 static struct replicas scan_replicas(const struct subject *x) {
     const struct wish wish = rule_desired(x->svc);
     struct replicas r = {0};
-    list_each (it, &x->svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &x->svc->tasks, service_link) {
         if (t->want != ORLOP__WANT__WANT_RUN || !rule_desires(&wish, t->slot)) continue;
         if (rule_final(t) && (t->newer || !rule_current(t))) continue;
         if (rule_lives(t) && t->node && !t->node->up) {
@@ -114,8 +113,7 @@ static void report_oom_kill(const struct subject *x, const struct task *t) {
 /* The container that has renamed the files may have failed since, and been rolled back. */
 static void check_displaced_files(const struct subject *x) {
     enum { REPORTED_MS = 24 * 3600 * 1000 };
-    list_each (it, &x->svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &x->svc->tasks, service_link) {
         if (!*t->more->displaced_files || !t->node || x->to->now_ms - t->created_ms > REPORTED_MS)
             continue;
         problem_report(
@@ -209,8 +207,7 @@ static void check_reachability(const struct subject *x) {
     const char *closed = NULL;
     struct err link, port;
     bool serves = false;
-    list_each (it, &x->svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &x->svc->tasks, service_link) {
         if (!rule_serving(t)) continue;
         serves = true;
         if (!isolated && reach_of(t, (struct reach_query){0}, &link) == REACH_NO) isolated = t;
@@ -304,9 +301,8 @@ static void check_candidate(const struct problem_sink *to, const struct app *a,
 int problems_derive_app(const struct problem_sink *to, const struct app *a,
                         const struct app_facts *facts) {
     struct gate_memo gates = {0};
-    void *svc;
     int r = 0;
-    for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &svc);) {
+    map_each_while (!r, struct service, svc, &a->services) {
         const struct subject x = {to, facts, svc, &gates};
         if (problems_is_monitored(svc) && !jobs_schedule(svc, NULL)) r = check_service(&x);
         if (release_keeps_for_logs(svc))

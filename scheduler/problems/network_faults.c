@@ -14,9 +14,8 @@
 static const struct node *node_at_connection_limit(const struct agents *agents,
                                                    const struct task *t) {
     const struct app *a = t->service->app;
-    void *n;
     if (agents_at_connection_limit(agents, t->node, a->owner.name)) return t->node;
-    for (size_t i = 0; t->def->def->n_ports && map_next(&a->state->nodes, &i, NULL, &n);)
+    map_each_while (t->def->def->n_ports, struct node, n, &a->state->nodes)
         if (agents_at_connection_limit(agents, n, a->owner.name)) return n;
     return NULL;
 }
@@ -103,11 +102,9 @@ bool network_faults_next(const struct agents *agents, const struct service *svc,
     ret->finding = (struct finding){.service = svc};
     while (*at < array_len(checks)) {
         const size_t check = (*at)++;
-        list_each (it, &svc->tasks) {
-            const struct task *t = list_entry(it, struct task, service_link);
+        list_each_entry (const struct task, t, &svc->tasks, service_link)
             if (t->node && t->n_addresses && rule_serving(t) && checks[check](agents, t, ret))
                 return true;
-        }
     }
     return false;
 }

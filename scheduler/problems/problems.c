@@ -155,9 +155,7 @@ void problems_scheduler_facts(struct sched *s, struct scheduler_facts *ret) {
 }
 
 static void derive_node_problems(struct sched *s, const struct problem_sink *to) {
-    void *value;
-    for (size_t i = 0; map_next(&s->state.nodes, &i, NULL, &value);) {
-        const struct node *n = value;
+    map_each (const struct node, n, &s->state.nodes) {
         const struct agents_info info = agents_info_of(s->agents, n->name);
         Orlop__PathFault faults[NODE_PATH_FAULTS_MAX];
         struct node_facts facts = {.path_faults = faults,

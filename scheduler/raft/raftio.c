@@ -40,10 +40,8 @@ static void schedule_next_job(struct raftio *io);
 
 static int write_entries(struct raftio *io) {
     int r = 0;
-    list_each (it, &io->writing) {
-        const struct raftio_request *q = list_entry(it, struct raftio_request, node);
+    list_each_entry (const struct raftio_request, q, &io->writing, node)
         if (r == 0) r = raftlog_add(&io->log, q->first, q->entries, q->n, &io->err);
-    }
     return r < 0 ? r : raftlog_sync(&io->log, &io->err);
 }
 

@@ -55,10 +55,8 @@ void transport_init(struct links *l, uint64_t self,
 }
 
 static struct peer *find_peer(const struct links *l, uint64_t id) {
-    list_each (it, &l->peers) {
-        struct peer *p = list_entry(it, struct peer, link);
+    list_each_entry (struct peer, p, &l->peers, link)
         if (p->id == id) return p;
-    }
     return NULL;
 }
 

@@ -44,9 +44,7 @@ typedef bool (*same_address)(const Orlop__Inventory *a, const Orlop__Inventory *
 /* Returns another node that has INV's address, and is up or reconnecting with it. */
 static const struct node *find_address_owner(const struct session *s, const Orlop__Inventory *inv,
                                              same_address same) {
-    void *value;
-    for (size_t i = 0; map_next(&s->agents->sched->state.nodes, &i, NULL, &value);) {
-        const struct node *n = value;
+    map_each (const struct node, n, &s->agents->sched->state.nodes) {
         if (!same(n->inventory, inv) || str_eq(n->name, s->hello->node)) continue;
         const struct session *o = session_of(s->agents, n);
         if (n->up || (o && same(o->hello->inventory, inv))) return n;
@@ -94,9 +92,7 @@ void address_recheck_after_register(struct agents *a, const char *node) {
 void address_end_conflicting_sessions(struct session *s) {
     const Orlop__Inventory *inv = s->hello->inventory;
     struct host_ip from = source_address(s);
-    void *value;
-    for (size_t i = 0; map_next(&s->agents->sched->state.nodes, &i, NULL, &value);) {
-        const struct node *n = value;
+    map_each (const struct node, n, &s->agents->sched->state.nodes) {
         struct session *o = session_of(s->agents, n);
         if (o && nat_shares_address(inv) && n->inventory->address == inv->address &&
             !nat_shares_address(o->hello->inventory))

@@ -58,8 +58,7 @@ bool agents__may_renew_lease(const struct agent *g, int64_t now) {
 void agents__reset_lease_timers(struct agents *a) {
     int64_t now = clock_mono_ms();
     void *value;
-    for (size_t i = 0; map_next(&a->by_node, &i, NULL, &value);) {
-        struct agent *g = value;
+    map_each (struct agent, g, &a->by_node) {
         g->heard_ms = g->leased_ms = now;
         g->refused_until_ms = 0;
         g->lag = (struct agents_lag){0}; /* other leaders may have granted leases */

@@ -15,9 +15,7 @@
 /* Case-insensitive, like placement constraints. */
 static const struct node *find_other_node_by_hostname(const struct state *s, const struct node *but,
                                                       const char *hostname) {
-    void *value;
-    for (size_t i = 0; map_next(&s->nodes, &i, NULL, &value);) {
-        const struct node *n = value;
+    map_each (const struct node, n, &s->nodes) {
         if (n != but && (strcasecmp(n->inventory->hostname, hostname) == 0 ||
                          strcasecmp(n->name, hostname) == 0))
             return n;
@@ -81,10 +79,8 @@ static bool has_key(const struct node *n, const Orlop__Inventory *inv) {
 int claims_check_wireguard_key(const struct state *s, const char *node,
                                const Orlop__Inventory *said, struct err *why) {
     const struct node *self = state_node(s, node);
-    void *value;
     if (self && has_key(self, said)) return 0;
-    for (size_t i = 0; map_next(&s->nodes, &i, NULL, &value);) {
-        const struct node *other = value;
+    map_each (const struct node, other, &s->nodes) {
         if (has_key(other, said))
             return err_say(why, -EEXIST,
                            "this node has the WireGuard key of node %s: if it replaces that node, "

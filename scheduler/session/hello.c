@@ -235,10 +235,8 @@ void session_start_if_waiting(struct session *s) {
 /* A non-leader keeps these sessions until they disconnect, so their number is limited. */
 static size_t count_waiting_sessions(const struct agents *a, const char *node) {
     size_t n = 0;
-    list_each (it, &a->sessions) {
-        const struct session *o = list_entry(it, struct session, link);
+    list_each_entry (const struct session, o, &a->sessions, link)
         n += o->stage == SESSION_HELLO && o->hello && str_eq(o->hello->node, node);
-    }
     return n;
 }
 

@@ -22,9 +22,7 @@ static bool supports_nat_traversal(const Orlop__Inventory *inv) {
 static bool other_site_has_same_address(const struct state *s, const char *node, uint32_t address,
                                         uint32_t public) {
     bool found = false;
-    void *value;
-    for (size_t i = 0; map_next(&s->nodes, &i, NULL, &value);) {
-        const struct node *n = value;
+    map_each (const struct node, n, &s->nodes) {
         if (str_eq(n->name, node)) continue;
         if (!supports_nat_traversal(n->inventory)) return false;
         found |= n->inventory->address == address &&

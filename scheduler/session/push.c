@@ -58,8 +58,7 @@ bool push_send_due_updates(struct agents *a, int64_t now_ms, bool plans) {
     list_init(&t.served);
     /* This runs after every response from a node, so the usual case scans the sessions only
      * once. */
-    list_each (it, &a->sessions) {
-        struct session *s = list_entry(it, struct session, link);
+    list_each_entry (struct session, s, &a->sessions, link) {
         t.unsent_bytes += unsent_bytes(s, now_ms);
         if (most != VIEW_NEWS_OWN && is_push_due(s, most + 1)) most = session_news(s);
         n++;

@@ -9,11 +9,9 @@
 
 struct serving serving_summarize_service(const struct service *svc, const struct node *n) {
     struct serving v = {n, SIZE_MAX};
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link)
         if (rule_serving_to(t, n) && t->status.n_silent_ports < v.least_silent)
             v.least_silent = t->status.n_silent_ports;
-    }
     return v;
 }
 
@@ -71,11 +69,9 @@ static bool is_superseded_minority(const struct serving *v, const struct task *t
                                    uint32_t network) {
     int64_t lead = 0;
     if (!canary_is_superseded(t)) return false;
-    list_each (it, &t->service->tasks) {
-        const struct task *o = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, o, &t->service->tasks, service_link)
         if (can_serve(v, o, network) && can_take_over_ports(t, o))
             lead += canary_is_superseded(o) ? -1 : 1;
-    }
     return lead >= 0;
 }
 
@@ -84,11 +80,9 @@ static bool canary_yields_to_accepted(const struct serving *v, const struct task
                                       uint32_t network) {
     if (!canary_is_unproven(t)) return is_superseded_minority(v, t, network);
     if (t->service->held || canary_lost_old_replica(t)) return true;
-    list_each (it, &t->service->tasks) {
-        const struct task *o = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, o, &t->service->tasks, service_link)
         if (can_serve(v, o, network) && !canary_is_unproven(o) && can_take_over_ports(t, o))
             return true;
-    }
     return false;
 }
 
@@ -137,8 +131,7 @@ uint32_t serving_inbound_network(const struct service *svc, const struct node *n
         return wanted;
     const struct serving v = serving_summarize_service(svc, n);
     int64_t lead = 0;
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link) {
         uint32_t network = is_on_network(t, wanted) ? wanted : first_routed_of_task(t);
         if (!network || !serving_task_gets_requests(&v, t, ANY_NETWORK)) continue;
         if (t->node == n && rule_has_host_port(def)) return network;

@@ -14,10 +14,8 @@ static void on_node_up_applied(void *ctx, int status, uint64_t idx) {
  * after they stop, or after AGENTS_RETURN_MS. */
 static bool runs_orphaned_tasks(const struct session *s, const struct node *n) {
     if (clock_mono_ms() - s->synced_ms > AGENTS_RETURN_MS) return false;
-    list_each (it, &n->tasks) {
-        const struct task *t = list_entry(it, struct task, node_link);
+    list_each_entry (const struct task, t, &n->tasks, node_link)
         if (t->status.state == ORLOP__TASK_STATE__ORPHANED && t->holds) return true;
-    }
     return false;
 }
 

@@ -26,8 +26,7 @@ static void add_networks_of_service(struct review *r, const struct service *svc)
 }
 
 static void add_networks_of_app(struct review *r, const struct app *a) {
-    void *svc;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &svc);) add_networks_of_service(r, svc);
+    map_each (struct service, svc, &a->services) add_networks_of_service(r, svc);
 }
 
 static void add_networks_in_scope(struct review *r) {
@@ -43,10 +42,8 @@ static void add_all_networks(struct review *r) {
 
 static void add_changed_networks(struct review *r) {
     if (r->s->networks_ver <= r->q->since) return;
-    list_each (it, &r->s->networks_changed) {
-        const struct network *n = list_entry(it, struct network, changed);
+    list_each_entry (const struct network, n, &r->s->networks_changed, changed)
         if (n->ver > r->q->since) add_candidate(r, n->id);
-    }
 }
 
 static void add_networks_of_changed_services(struct review *r) {
@@ -129,8 +126,7 @@ static void add_networks_of_oneoffs(struct review *r) {
 static void recount_oneoff_networks(struct review *r) {
     add_networks_of_oneoffs(r);
     index_fini(&r->scope->oneoff_networks);
-    list_each (it, &r->q->node->tasks) {
-        const struct task *t = list_entry(it, struct task, node_link);
+    list_each_entry (const struct task, t, &r->q->node->tasks, node_link) {
         for (size_t i = 0; t->service->oneoff && i < t->n_addresses; i++) {
             const uint32_t id = t->addresses[i].network;
             if (index_set(&r->scope->oneoff_networks, id, (void *) (uintptr_t) id) < 0)

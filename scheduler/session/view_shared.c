@@ -52,8 +52,7 @@ static struct listing *list_endpoints(const struct service *svc, uint32_t networ
     if (!all) return NULL;
     const struct serving v = serving_summarize_service(svc, NULL);
     n = 0;
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link) {
         all[n].is_new = t->assigned_idx > since;
         n += serving_endpoint(&v, t, network, &all[n].e);
     }
@@ -168,10 +167,8 @@ void view_shared_drop_unused_logs(struct view_shared *v, const struct state *s) 
 static bool publishes_ports(const struct service *svc) {
     const struct spec_service *wanted = rule_wanted(svc);
     if (wanted && wanted->def->n_ports) return true;
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link)
         if (t->holds && t->def->def->n_ports) return true;
-    }
     return false;
 }
 

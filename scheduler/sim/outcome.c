@@ -45,8 +45,7 @@ static bool find_troubles(const struct simulation *m, const struct service *svc,
 
 bool sim__has_trouble(const struct simulation *m, const struct app *app) {
     struct troubles seen;
-    void *svc;
-    for (size_t i = 0; map_next(&app->services, &i, NULL, &svc);)
+    map_each (struct service, svc, &app->services)
         if (find_troubles(m, svc, &seen)) return true;
     return false;
 }
@@ -90,14 +89,13 @@ static int add_troubles(struct simulation *m, struct arena *a) {
     const char *name;
     const struct app *app;
     size_t services = 1;
-    void *svc;
     for (size_t i = 0; map_next(&m->open, &i, &name, NULL);)
         if ((app = state_app(&m->state, name))) services += map_len(&app->services);
     m->out->troubles = arena_alloc(a, services * TROUBLES * sizeof *m->out->troubles);
     int r = m->out->troubles ? 0 : -ENOMEM;
     for (size_t i = 0; !r && map_next(&m->open, &i, &name, NULL);) {
         app = state_app(&m->state, name);
-        for (size_t k = 0; !r && app && map_next(&app->services, &k, NULL, &svc);)
+        map_each_while (!r && app, struct service, svc, &app->services)
             r = add_service_troubles(m, svc, a);
     }
     return r;
@@ -105,9 +103,7 @@ static int add_troubles(struct simulation *m, struct arena *a) {
 
 int sim__summarize_outcome(struct simulation *m, struct arena *a) {
     Orlop__SimOutcome *o = m->out;
-    void *value;
-    for (size_t i = 0; map_next(&m->state.nodes, &i, NULL, &value);) {
-        const struct node *n = value;
+    map_each (const struct node, n, &m->state.nodes) {
         if (!n->up) continue;
         o->nodes++;
         o->nodes_used += n->n_tasks > n->n_global;
@@ -157,11 +153,8 @@ static int add_task(Orlop__SimNode *d, const struct task *t, struct arena *a) {
 }
 
 static int add_app_tasks_to_nodes(const struct app *app, const struct map *nodes, struct arena *a) {
-    void *value;
-    for (size_t i = 0; map_next(&app->services, &i, NULL, &value);) {
-        const struct service *svc = value;
-        list_each (it, &svc->tasks) {
-            const struct task *t = list_entry(it, struct task, service_link);
+    map_each (const struct service, svc, &app->services) {
+        list_each_entry (const struct task, t, &svc->tasks, service_link) {
             if (!t->holds || !t->node || !t->node->up) continue;
             if (add_task(map_get(nodes, t->node->name), t, a) < 0) return -ENOMEM;
         }

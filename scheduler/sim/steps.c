@@ -102,10 +102,8 @@ static int each_node(struct simulation *m, const Orlop__SimWhich *w,
                      struct err *why) {
     struct constraint parsed;
     size_t found = 0;
-    void *value;
     int r = *w->node ? 0 : constraint_parse(w->constraint, &parsed, why);
-    for (size_t i = 0; !r && map_next(&m->state.nodes, &i, NULL, &value);) {
-        const struct node *n = value;
+    map_each_while (!r, const struct node, n, &m->state.nodes) {
         if (*w->node ? !str_eq(n->name, w->node) : !rule_meets(n, w->constraint)) continue;
         found++;
         r = act(m, n, why);

@@ -96,8 +96,7 @@ struct gone {
 static struct gone count_volume_tombstones(const struct state *s, const char *name,
                                            uint64_t since) {
     struct gone g = {0};
-    list_each (it, &s->volumes_gone) {
-        const struct tomb *t = list_entry(it, struct tomb, link);
+    list_each_entry (const struct tomb, t, &s->volumes_gone, link) {
         if (t->idx < since) continue;
         if (tenant_same(t->name, name) && !g.own++) g.oldest_own = t;
         if (tenant_of(t->name).set && !g.tenants++) g.oldest_of_tenants = t;

@@ -152,8 +152,7 @@ int derived_build_replica_counts(struct service *svc) {
     struct mates *m = &svc->mates;
     if (m->table) return 0;
     if (rehash_replica_counts(m) < 0) return -ENOMEM;
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link) {
         if (!t->mate || adjust_count(m, t->node->number, 1) == 0) continue;
         derived_drop_replica_counts(svc);
         return -ENOMEM;

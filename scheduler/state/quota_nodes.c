@@ -81,9 +81,7 @@ static struct told sum_spec(const struct state *s, const struct quota_nodes *q) 
 
 static struct told sum_oneoffs(const struct state *s, const struct app *a) {
     struct told sum = {0};
-    void *value;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        const struct service *svc = value;
+    map_each (const struct service, svc, &a->services) {
         if (!svc->oneoff) continue;
         const struct quota_nodes q = {.app = a, .spec = svc->oneoff, .oneoff = svc->name};
         struct told one = sum_spec(s, &q);
@@ -167,10 +165,8 @@ static int check_cluster_total(const struct state *s, const struct quota_nodes *
                                struct err *why) {
     const char *tenant = q->spec->app->tenant;
     struct told own = next, all = next;
-    void *value;
     if (!*tenant && is_far_from_full(s, next)) return 0;
-    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
-        const struct app *a = value;
+    map_each (const struct app, a, &s->apps) {
         const struct quota_nodes present = {.app = a, .spec = a->spec};
         struct told is = sum_spec(s, &present), oneoffs = sum_oneoffs(s, a);
         if (a == q->app && !q->oneoff) {
@@ -214,8 +210,7 @@ static uint64_t task_bytes_under_def(const struct task *t, const struct spec_ser
 static struct quota_spec_bytes node_spec_bytes(const struct node *n, const struct quota_nodes *q,
                                                struct index *logins) {
     struct quota_spec_bytes told = {0};
-    list_each (it, &n->tasks) {
-        const struct task *t = list_entry(it, struct task, node_link);
+    list_each_entry (const struct task, t, &n->tasks, node_link) {
         const struct quota_nodes present = {.app = t->service->app};
         if (!present.app->owner.set || rule_forgotten(t)) continue;
         bool along = q->takes_along && present.app == q->app;

@@ -60,8 +60,7 @@ bool reach_is_node_isolated(const struct node *n, const struct service *svc,
 static bool is_cut_off_from(const struct node *n, const struct service *peer, struct err *why) {
     const struct node *blocked = NULL;
     if (!peer || rule_is_oneshot(peer)) return false;
-    list_each (it, &peer->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &peer->tasks, service_link) {
         if (!rule_lives(t) || !t->n_addresses || !t->node || !t->node->up) continue;
         if (!is_link_blocked(n, t->node, NULL)) return false;
         if (!blocked || t->node->number < blocked->number) blocked = t->node;
@@ -92,10 +91,8 @@ static bool requires_service(const Orlop__Service *def, const char *name) {
 
 bool reach_move_cuts_dependency(const struct node *n, const struct task *old) {
     const struct service *svc = old->service;
-    void *value;
     if (!links_of(n) || !old->def->def->n_networks) return false;
-    for (size_t i = 0; map_next(&svc->app->services, &i, NULL, &value);) {
-        const struct service *peer = value;
+    map_each (const struct service, peer, &svc->app->services) {
         const struct spec_service *def = rule_wanted(peer);
         bool related = requires_service(old->def->def, peer->name) ||
                        (def && requires_service(def->def, svc->name));

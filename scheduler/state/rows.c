@@ -42,20 +42,15 @@ struct row_usage *row_usage(void *m) {
     return &header_of(m)->usage;
 }
 
-void *rows_next(const struct map *table, size_t *pos) {
-    void *m;
-    return map_next(table, pos, NULL, &m) ? m : NULL;
-}
-
 void *rows_list(struct arena *a, const struct map *table, size_t *ret_n) {
     void **v = arena_alloc(a, (map_len(table) + 1) * sizeof *v);
     *ret_n = 0;
-    for (size_t i = 0; v && (v[*ret_n] = rows_next(table, &i));) ++*ret_n;
+    for (size_t i = 0; v && (v[*ret_n] = map_next_value(table, &i));) ++*ret_n;
     return v;
 }
 
 void rows_fini(struct map *table, void (*free_row)(void *m)) {
     void *m;
-    for (size_t i = 0; (m = rows_next(table, &i));) free_row(m);
+    for (size_t i = 0; (m = map_next_value(table, &i));) free_row(m);
     map_fini(table);
 }

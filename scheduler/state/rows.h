@@ -18,8 +18,6 @@ must_use int row_new(const ProtobufCMessage *m, size_t budget, const char *what,
 void row_free(void *m); /* M may be NULL */
 struct row_usage *row_usage(void *m);
 
-/* Iterates like map_next(); NULL at the end. */
-void *rows_next(const struct map *table, size_t *pos);
 /* The borrowed rows as a repeated field, allocated in A. NULL: out of memory. */
 must_use void *rows_list(struct arena *a, const struct map *table, size_t *ret_n);
 /* FREE_ROW is row_free(), or a wrapper that first erases secrets. */

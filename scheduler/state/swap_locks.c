@@ -11,7 +11,7 @@ const Orlop__Swap *snaps_find_app_swap(const struct state *s, const char *app) {
 }
 
 const Orlop__Swap *snaps_next_swap(const struct state *s, size_t *pos) {
-    return rows_next(&s->swaps, pos);
+    return map_next_value(&s->swaps, pos);
 }
 
 const Orlop__Swap *snaps_swap_of_volume(const struct state *s, const char *volume) {

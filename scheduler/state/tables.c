@@ -49,10 +49,8 @@ void state_fini(struct state *s) {
     derived_drop_id_prefix_index(s);
     derived_drop_container_name_index(s);
     for (size_t i = 0; (value = index_next(&s->networks, &i));) net_free_network(value);
-    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
-        struct app *a = value;
-        void *svc;
-        for (size_t k = 0; map_next(&a->services, &k, NULL, &svc);) free_service(svc);
+    map_each (struct app, a, &s->apps) {
+        map_each (struct service, svc, &a->services) free_service(svc);
         state__free_app(a);
     }
     for (size_t i = 0; map_next(&s->nodes, &i, NULL, &value);) free_node(value);

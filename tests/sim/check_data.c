@@ -57,9 +57,7 @@ static const char *volume_on(const struct node *n) {
 
 void check_only_copies(void) {
     enum sim_role was = sim_as(SIM_WORLD);
-    void *value;
-    for (size_t i = 0; map_next(&check_truth.nodes, &i, NULL, &value);) {
-        const struct node *n = value;
+    map_each (const struct node, n, &check_truth.nodes) {
         const char *volume = n->up ? NULL : volume_on(n);
         if (volume && is_removed_without_force(n))
             sim_violated("I37", "`node rm %s` gives up volume %s without --force", n->name, volume);

@@ -50,10 +50,8 @@ static void moments_add_up(const struct service *job) {
 }
 
 void check_moments(void) {
-    list_each (it, &check_truth.services_changed) {
-        const struct service *svc = list_entry(it, struct service, changed);
+    list_each_entry (const struct service, svc, &check_truth.services_changed, changed)
         if (!svc->oneoff) moments_add_up(svc);
-    }
 }
 
 void check_job_due(const Orlop__EntryJobDue *e) {
@@ -68,11 +66,8 @@ static uint32_t priority_of(const struct task *t) {
 
 /* One of a higher priority than T waits for a node; NULL: none does. */
 static const struct task *waits_above(const struct task *t) {
-    void *value;
-    for (size_t i = 0; map_next(&check_truth.tasks, &i, NULL, &value);) {
-        const struct task *o = value;
+    map_each (const struct task, o, &check_truth.tasks)
         if (!o->node && rule_lives(o) && priority_of(o) > priority_of(t)) return o;
-    }
     return NULL;
 }
 
@@ -91,8 +86,7 @@ static int room_is_given(const struct task *t, struct err *why) {
 int check_jobs_rest(struct err *why) {
     int64_t now_s = clock_unix_ms() / 1000;
     void *t;
-    list_each (it, &check_truth.services_changed) {
-        const struct service *svc = list_entry(it, struct service, changed);
+    list_each_entry (const struct service, svc, &check_truth.services_changed, changed) {
         int64_t period = period_s(svc);
         if (period && !svc->job.stopped && svc->job.last_s / period != now_s / period)
             return err_say(why, -EAGAIN, "I33: a moment of %s is due", svc->name);

@@ -10,9 +10,7 @@
 enum { WATCH_MS = 10000 };
 
 static bool definition_was_assigned(const struct task *t) {
-    void *value;
-    for (size_t i = 0; map_next(&check.tasks, &i, NULL, &value);) {
-        const struct check_task *o = value;
+    map_each (const struct check_task, o, &check.tasks) {
         if (o->service_id == t->service->id && o->assigned_idx && !str_eq(o->id, t->id) &&
             str_eq(o->hash, t->def->hash))
             return true;
@@ -23,9 +21,7 @@ static bool definition_was_assigned(const struct task *t) {
 /* DEPENDENCY has completed as SPEC defines it. */
 static bool has_completed(const struct service *dependency, const struct spec *spec) {
     const struct spec_service *def = spec_find(spec, dependency->name);
-    void *value;
-    for (size_t i = 0; def && map_next(&check.tasks, &i, NULL, &value);) {
-        const struct check_task *o = value;
+    map_each_while (def, const struct check_task, o, &check.tasks) {
         if (o->service_id == dependency->id && o->state == ORLOP__TASK_STATE__COMPLETE &&
             str_eq(o->hash, def->hash))
             return true;
@@ -83,11 +79,9 @@ void check_rollout_draining(const struct task *t) {
         return;
     const struct task *successor = state_newest(svc, t->slot);
     if (!rule_ready(successor) || spec_is_alike(successor->def, t->def)) return;
-    list_each (it, &svc->tasks) {
-        const struct task *o = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, o, &svc->tasks, service_link)
         if (rule_current(o) && rule_ready(o) && check_truth.now_ms >= o->ready_ms + WATCH_MS)
             return;
-    }
     sim_violated("I35", "task %s is replaced by a revision that has not run for %d s", t->id,
                  WATCH_MS / 1000);
 }

@@ -194,8 +194,7 @@ struct seen {
 
 static void record_listening_port(void *ctx, uint16_t number) {
     const struct seen *s = ctx;
-    list_each (it, &s->ports->all) {
-        struct port *port = list_entry(it, struct port, node);
+    list_each_entry (struct port, port, &s->ports->all, node) {
         if (port->number != number) continue;
         port->machines |= s->bit;
         return;

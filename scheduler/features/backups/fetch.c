@@ -47,11 +47,9 @@ static const struct node *choose_replacement_node(const struct fetch_op *x,
     const struct state *s = &x->op.base.sched->state;
     const struct node *best = NULL;
     size_t most = 0;
-    void *value;
     for (size_t i = 0; i < u->n_parts; i++)
         if ((best = node_if_up(s, locality_node(s, u->parts[i]->place->volume)))) return best;
-    for (size_t i = 0; map_next(&s->nodes, &i, NULL, &value);) {
-        const struct node *n = value;
+    map_each (const struct node, n, &s->nodes) {
         if (!n->up || n->mode != ORLOP__NODE_MODE__NODE_ACTIVE) continue;
         size_t common = count_common_constraints(x->app->manifest, n, state_node(s, lost));
         if (best && common <= most) continue;

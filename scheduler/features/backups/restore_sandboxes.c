@@ -66,7 +66,7 @@ static const struct node *choose_node(const struct state *s, const Orlop__Backup
     const char *mapped = restore_plan_lookup_value(m->nodes, m->n_nodes, u->node);
     const struct node *n = state_node(s, mapped ? mapped : u->node);
     if (n && n->up) return n;
-    for (size_t i = 0; (n = rows_next(&s->nodes, &i));)
+    for (size_t i = 0; (n = map_next_value(&s->nodes, &i));)
         if (n->up && n->mode == ORLOP__NODE_MODE__NODE_ACTIVE) return n;
     return NULL;
 }

@@ -45,8 +45,7 @@ static bool canary_serves(const struct task *t) {
 static int64_t canary_stage_end_ms(const struct service *svc) {
     const bool replaces_all = !canary_is_active(svc);
     int64_t first = INT64_MAX, last = 0;
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link) {
         if (replaces_all && rule_serving(t) && !rule_current(t)) return 0;
         if (!canary_serves(t)) continue;
         if (t->ready_ms < first) first = t->ready_ms;
@@ -63,11 +62,9 @@ static int64_t canary_stage_end_ms(const struct service *svc) {
 /* The proxies reach a service on one network, which is that of most replicas. */
 static bool canary_is_on_proxy_network(const struct service *svc) {
     const uint32_t network = serving_inbound_network(svc, NULL);
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link)
         for (size_t i = 0; i < t->n_addresses; i++)
             if (t->addresses[i].network == network && canary_serves(t)) return true;
-    }
     return !network;
 }
 
@@ -75,8 +72,7 @@ static bool canary_is_on_proxy_network(const struct service *svc) {
 static enum reach canary_reachability_on_port(const struct service *svc, uint32_t port,
                                               int64_t now_ms, struct err *why) {
     enum reach best = REACH_NO;
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link) {
         if (!canary_serves(t)) continue;
         enum reach reach = reach_of(t, (struct reach_query){.port = port, .now_ms = now_ms}, why);
         if (reach == REACH_YES) return reach;
@@ -116,10 +112,8 @@ static bool awaits_new_sticky_client(const struct service *svc, const Orlop__Can
 }
 
 static bool old_revision_serves(const struct service *svc) {
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link)
         if (rule_serving(t) && !rule_current(t)) return true;
-    }
     return false;
 }
 
@@ -198,8 +192,7 @@ static int add_canary_to_proxy_view(const struct service *svc, const struct node
     m->canary_id = canary_id(svc);
     m->canaries = arena_alloc(a, (m->n_addresses + 1) * sizeof *m->canaries);
     if (!m->canaries) return -ENOMEM;
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link) {
         for (size_t i = 0; t->holds && i < t->n_addresses; i++)
             if (t->addresses[i].network == out->network && canary_serves(t))
                 m->canaries[m->n_canaries++] = t->addresses[i].address;

@@ -26,15 +26,12 @@ static const struct service *service_of_record(const struct state *s, const Orlo
 static const char *describe_other_records_on_node(const struct state *s, const char *node,
                                                   const struct service *svc, bool lost,
                                                   char buf[static OTHERS_TEXT_MAX]) {
-    const Orlop__DataEntry *e;
     unsigned n = 0;
-    for (size_t i = 0; (e = rows_next(&s->data_diverged, &i));)
+    map_each (const Orlop__DataEntry, e, &s->data_diverged)
         n += !e->lost == !lost && str_eq(e->node, node) && service_of_record(s, e) == svc;
     if (svc && !lost)
-        list_each (it, &svc->tasks) {
-            const struct task *t = list_entry(it, struct task, service_link);
+        list_each_entry (const struct task, t, &svc->tasks, service_link)
             n += data_has_diverged(t) && str_eq(t->node->name, node);
-        }
     if (n < 2) return "";
     snprintf(buf, OTHERS_TEXT_MAX, "; `orlop data ls` lists %u more on that node", n - 1);
     return buf;
@@ -138,16 +135,15 @@ static void check_second_copy(const struct problem_sink *to, const struct task *
 
 static int report_app_data_problems(const struct problem_sink *to, const struct app *a,
                                     const struct app_facts *facts) {
-    const Orlop__DataEntry *e;
     void *value;
     (void) facts;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);)
-        list_each (it, &((const struct service *) value)->tasks) {
-            const struct task *t = list_entry(it, struct task, service_link);
+        list_each_entry (const struct task, t, &((const struct service *) value)->tasks,
+                         service_link) {
             if (data_has_diverged(t) && t->node->up) report_diverged_task(to, t);
             check_second_copy(to, t);
         }
-    for (size_t i = 0; (e = rows_next(&a->state->data_diverged, &i));) {
+    map_each (const Orlop__DataEntry, e, &a->state->data_diverged) {
         const struct service *svc = str_eq(e->app, a->name) ? service_of_record(a->state, e) : NULL;
         if (svc) report_diverged_record(to, a->state, e, svc);
     }
@@ -155,8 +151,7 @@ static int report_app_data_problems(const struct problem_sink *to, const struct 
 }
 
 static void report_problems_without_service(struct sched *s, const struct problem_sink *to) {
-    const Orlop__DataEntry *e;
-    for (size_t i = 0; (e = rows_next(&s->state.data_diverged, &i));)
+    map_each (const Orlop__DataEntry, e, &s->state.data_diverged)
         if (!service_of_record(&s->state, e)) report_diverged_record(to, &s->state, e, NULL);
 }
 

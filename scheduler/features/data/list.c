@@ -231,9 +231,8 @@ static void add_paused_sandbox(struct data_listing *x, const Orlop__Sandbox *san
 
 static void add_paused_sandboxes(struct data_listing *x) {
     const struct tenant_id tenant = tenant_of(x->request->app);
-    const Orlop__Sandbox *m;
     if (*tenant_bare(x->request->app)) return;
-    for (size_t i = 0; (m = rows_next(&x->op.sched->state.sandboxes, &i));)
+    map_each (const Orlop__Sandbox, m, &x->op.sched->state.sandboxes)
         if (m->phase == SANDBOX_PAUSED && (!tenant.set || str_eq(tenant.name, m->tenant)))
             add_paused_sandbox(x, m);
 }

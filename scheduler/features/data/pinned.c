@@ -22,10 +22,8 @@ static const struct task *find_pinning_task(const struct service *svc) {
 
 static const struct task *find_left_behind_task(const struct service *svc) {
     if (!svc->had_anonymous) return NULL;
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link)
         if (data_is_left_behind(t) && unsaved_data_kinds_of_task(t, true) && !t->node->up) return t;
-    }
     return NULL;
 }
 

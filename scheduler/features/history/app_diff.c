@@ -204,10 +204,8 @@ static bool is_credential_label(const char *path) {
 static bool mark_secrets(const Orlop__App *app, struct arena *a, const struct map *settings) {
     Orlop__App redacted;
     struct map visible = {0};
-    void *value;
     bool ok = redact_app(app, a, &redacted) && flatten(&redacted, a, &visible);
-    for (size_t i = 0; map_next(settings, &i, NULL, &value);) {
-        struct setting *one = value;
+    map_each (struct setting, one, settings) {
         const struct setting *shown = map_get(&visible, one->path);
         one->secret |=
             !shown || !str_eq(shown->value, one->value) || is_credential_label(one->path);

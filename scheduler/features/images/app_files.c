@@ -27,11 +27,8 @@ static int list_tasks(struct arena *a, const struct app *app, Orlop__AppFiles *m
     m->tasks = arena_alloc(a, (app->n_tasks + 1) * sizeof *m->tasks);
     if (!m->tasks) return -ENOMEM;
 
-    void *value;
-    for (size_t i = 0; map_next(&app->services, &i, NULL, &value);) {
-        const struct service *svc = value;
-        list_each (it, &svc->tasks) {
-            struct task *t = list_entry(it, struct task, service_link);
+    map_each (const struct service, svc, &app->services) {
+        list_each_entry (struct task, t, &svc->tasks, service_link) {
             ensure(m->n_tasks < app->n_tasks);
             m->tasks[m->n_tasks++] = t->id;
         }
@@ -46,9 +43,7 @@ int app_files_add(struct arena *a, const struct state *s, Orlop__ImageUsageReque
     Orlop__AppFiles *all = arena_alloc(a, (map_len(&s->apps) + 1) * sizeof *all);
     q->apps = arena_alloc(a, (map_len(&s->apps) + 1) * sizeof(void *));
     int r = all && q->apps ? 0 : -ENOMEM;
-    void *value;
-    for (size_t i = 0; !r && map_next(&s->apps, &i, NULL, &value);) {
-        const struct app *app = value;
+    map_each_while (!r, const struct app, app, &s->apps) {
         Orlop__AppFiles *m = q->apps[q->n_apps] = &all[q->n_apps];
         q->n_apps++;
         orlop__app_files__init(m);

@@ -37,10 +37,8 @@ uint32_t copy_status_count_drain_copies(const struct sched *s, const struct node
 int copy_status_list_only_on(const struct sched *s, const struct node *n, struct strv *list) {
     struct image_copies *c = &images_leader(s)->copies;
     char text[sizeof "image " + IMAGE_LABEL_MAX];
-    void *value;
     int r = image_copies_scan(c, 0);
-    for (size_t i = 0; !r && map_next(&c->images, &i, NULL, &value);) {
-        const struct tracked_image *image = value;
+    map_each_while (!r, const struct tracked_image, image, &c->images) {
         const char *only = image_locations_only_node(&image->locations);
         if (!only || !str_eq(only, n->name) || drain_waits_for(image, n)) continue;
         snprintf(text, sizeof text, "image %s", image->label);
@@ -80,8 +78,7 @@ void copy_status_report_missing(struct sched *s, const struct problem_sink *to) 
 
 /* Checks the tasks directly, because one may have started since the last scan. */
 static bool runs_on_other_node(const struct service *svc, const char *digest, const char *node) {
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link) {
         const bool is_running = t->node && t->status.state == ORLOP__TASK_STATE__RUNNING;
         if (is_running && !str_eq(t->node->name, node) && str_eq(t->def->def->image_digest, digest))
             return true;

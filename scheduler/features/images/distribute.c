@@ -63,19 +63,14 @@ static void image_distribution_free(struct spread_image *i) {
 
 static void free_idle_distributions(struct sched *s) {
     int64_t now = clock_mono_ms();
-    void *value;
-    for (size_t k = 0; map_next(&images_leader(s)->transfers, &k, NULL, &value);) {
-        struct spread_image *i = value;
+    map_each (struct spread_image, i, &images_leader(s)->transfers)
         if (list_empty(&i->takers) && now - i->used_ms > DISTRIBUTE_KEEP_MS)
             image_distribution_free(i);
-    }
 }
 
 /* Nodes that already run the image can all serve as sources. */
 static void add_running_nodes_as_sources(struct spread_image *i) {
-    void *value;
-    for (size_t k = 0; map_next(&i->sched->state.tasks, &k, NULL, &value);) {
-        const struct task *t = value;
+    map_each (const struct task, t, &i->sched->state.tasks) {
         if (t->node && t->status.state == ORLOP__TASK_STATE__RUNNING &&
             image_authz_task_uses(t, i->digest))
             (void) image_sources_add(&i->holders,
@@ -201,10 +196,8 @@ static int send_offer_to_source(struct taker *t) {
 /* --- searching for sources -------------------------------------------------------------------- */
 
 static void select_sources_for_waiting(struct spread_image *i) {
-    list_each (it, &i->takers) {
-        struct taker *t = list_entry(it, struct taker, link);
+    list_each_entry (struct taker, t, &i->takers, link)
         if (!t->from) select_source(t);
-    }
 }
 
 static bool on_found(void *ctx, const char *node) {
@@ -226,8 +219,7 @@ static void on_search_ended(void *ctx) {
     struct spread_image *i = ctx;
     const bool must_not_pull = local_images_forbid_pull(&i->sched->state, i->digest);
     i->find = NULL;
-    list_each (it, &i->takers) {
-        struct taker *t = list_entry(it, struct taker, link);
+    list_each_entry (struct taker, t, &i->takers, link) {
         if (t->from) continue;
         i->not_found = true;
         if (must_not_pull)
@@ -297,8 +289,7 @@ static void on_request_closed(void *ctx, struct bus_stream *stream, const struct
 /* Allows one request per node and image, so that a node cannot occupy every source. A request that
  * names the current source as failed cancels the earlier request. */
 static bool has_active_request(struct spread_image *i, const Orlop__ImageWanted *m) {
-    list_each (it, &i->takers) {
-        struct taker *t = list_entry(it, struct taker, link);
+    list_each_entry (struct taker, t, &i->takers, link) {
         if (!str_eq(t->node, m->node)) continue;
         if (!t->from || !str_eq(t->from->node, m->not_from)) return true;
         bus_stream_accept(t->stream, &no_callbacks, NULL);
@@ -352,9 +343,7 @@ bool distribute_image_is_lost(struct sched *s, const Orlop__Service *def) {
 }
 
 void distribute_close(struct sched *s) {
-    void *value;
-    for (size_t k = 0; map_next(&images_leader(s)->transfers, &k, NULL, &value);) {
-        struct spread_image *i = value;
+    map_each (struct spread_image, i, &images_leader(s)->transfers) {
         list_each_safe (it, &i->takers) {
             struct taker *t = list_entry(it, struct taker, link);
             bus_stream_accept(t->stream, &no_callbacks, NULL);

@@ -21,8 +21,7 @@
 
 /* Whether a replica is still fetching its image, or may have failed to. */
 static bool lacks_image(const struct service *svc) {
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link) {
         if (rule_current(t) && rule_newest(svc->app->state, svc, t->slot) == t &&
             (t->status.state == ORLOP__TASK_STATE__PREPARING ||
              t->status.state == ORLOP__TASK_STATE__REJECTED))

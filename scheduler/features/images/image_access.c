@@ -168,13 +168,10 @@ void image_access_clear_tags(struct sched *s) {
 /* --- images that a tenant may run ------------------------------------------------------------- */
 
 static int add_app_images(const struct state *s, const char *tenant, struct map *ret) {
-    void *value;
     int r = 0;
-    for (size_t i = 0; !r && map_next(&s->apps, &i, NULL, &value);) {
-        const struct app *a = value;
+    map_each_while (!r, const struct app, a, &s->apps)
         if (str_eq(a->spec->app->tenant, tenant))
             r = image_holders_visit_app(a, HOLDERS_ALL, image_holders_add_digest, ret);
-    }
     return r;
 }
 

@@ -327,8 +327,7 @@ void image_copies_record_now(struct image_copies *c) {
     struct tracked_image *image;
     for (size_t i = 0; (image = next_image(c, &i));) propose_record_if_changed(s, image);
 
-    const Orlop__LocalImage *record;
-    for (size_t i = 0; (record = rows_next(&s->state.local_images, &i));) {
+    map_each (const Orlop__LocalImage, record, &s->state.local_images) {
         if (map_get(&c->images, record->digest)) continue;
         Orlop__LocalImage m = ORLOP__LOCAL_IMAGE__INIT;
         m.digest = record->digest;

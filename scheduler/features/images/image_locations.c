@@ -42,7 +42,6 @@ struct image_location *image_locations_add(struct image_locations *all, const ch
 void image_locations_follow_nodes(struct image_locations *all) {
     const struct state *s = &all->sched->state;
     struct image_location *l;
-    void *value;
 
     for (size_t i = 0; (l = next_location(all, &i));) {
         const struct node *n = state_node(s, l->node);
@@ -57,11 +56,9 @@ void image_locations_follow_nodes(struct image_locations *all) {
     for (size_t i = 0; (copy = image_locations_next_copy(all, &i));)
         if (is_node_available(all->sched, state_node(s, copy->node))) return;
 
-    for (size_t i = 0; map_next(&s->nodes, &i, NULL, &value);) {
-        const struct node *n = value;
+    map_each (const struct node, n, &s->nodes)
         if (is_node_available(all->sched, n))
             (void) image_locations_add(all, n->name, COPY_UNKNOWN);
-    }
 }
 
 /* --- counting --- */
@@ -139,9 +136,7 @@ const struct node *image_locations_choose_node(const struct image_locations *all
                                                unsigned failures) {
     const struct node *source = find_source_node(all), *best = NULL;
     uint64_t lowest = 0;
-    void *value;
-    for (size_t i = 0; source && map_next(&all->sched->state.nodes, &i, NULL, &value);) {
-        const struct node *n = value;
+    map_each_while (source, const struct node, n, &all->sched->state.nodes) {
         const uint64_t hash = rendezvous_hash(all->digest, n->name, failures);
         if ((best && hash >= lowest) || !node_can_store_copy(all, n, source)) continue;
         best = n;

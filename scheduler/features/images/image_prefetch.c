@@ -184,9 +184,7 @@ int image_prefetch_check(struct sched *s, const struct task *old, const struct n
 /* ---- status ---- */
 
 const struct err *image_prefetch_status(const struct sched *s, const struct service *svc) {
-    void *value;
-    for (size_t i = 0; map_next(&images_leader(s)->prefetches, &i, NULL, &value);) {
-        const struct prefetch *f = value;
+    map_each (const struct prefetch, f, &images_leader(s)->prefetches) {
         if (f->blocks && f->status.code && f->update_ms == svc->update.since_ms &&
             str_eq(f->service, svc->name) && str_eq(f->app, svc->app->name))
             return &f->status;
@@ -195,11 +193,8 @@ const struct err *image_prefetch_status(const struct sched *s, const struct serv
 }
 
 bool image_prefetch_pending(const struct sched *s, const char *digest, const char *node) {
-    void *value;
-    for (size_t i = 0; map_next(&images_leader(s)->prefetches, &i, NULL, &value);) {
-        const struct prefetch *f = value;
+    map_each (const struct prefetch, f, &images_leader(s)->prefetches)
         if (str_eq(f->digest, digest) && str_eq(f->node, node)) return true;
-    }
     return false;
 }
 

@@ -39,9 +39,7 @@ static void relay_image_from_node(struct sched *s, const char *node, struct bus_
 
 static const char *find_node_running_image(const struct sched *s, const char *digest,
                                            struct bus_stream *client) {
-    void *value;
-    for (size_t i = 0; map_next(&s->state.tasks, &i, NULL, &value);) {
-        const struct task *t = value;
+    map_each (const struct task, t, &s->state.tasks) {
         if (!t->node || t->status.state != ORLOP__TASK_STATE__RUNNING ||
             !image_authz_task_uses(t, digest))
             continue;

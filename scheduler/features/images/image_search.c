@@ -47,9 +47,7 @@ static void on_node_searched(void *ctx, const struct node_call *call, const stru
 /* Returns the next connected node in name order, or NULL. */
 static const struct node *next_node(const struct image_search *f) {
     const struct node *next = NULL;
-    void *value;
-    for (size_t i = 0; map_next(&f->sched->state.nodes, &i, NULL, &value);) {
-        const struct node *n = value;
+    map_each (const struct node, n, &f->sched->state.nodes) {
         if (strcmp(n->name, f->last) > 0 && (!next || strcmp(n->name, next->name) < 0) &&
             searchable_node_conn(f, n->name))
             next = n;

@@ -21,8 +21,7 @@ void image_sources_fini(struct image_sources *h) {
 }
 
 struct holder *image_sources_add(struct image_sources *h, const char *node) {
-    list_each (it, &h->all) {
-        struct holder *old = list_entry(it, struct holder, link);
+    list_each_entry (struct holder, old, &h->all, link) {
         if (!str_eq(old->node, node)) continue;
         old->gone = false;
         return old;
@@ -79,8 +78,7 @@ struct holder *image_sources_choose(const struct image_sources *h, const char *n
     struct holder *best = NULL;
     unsigned least = 0;
     *ret_busy = false;
-    list_each (it, &h->all) {
-        struct holder *v = list_entry(it, struct holder, link);
+    list_each_entry (struct holder, v, &h->all, link) {
         unsigned hops = chain_length(v, node);
         if (v->gone || hops == IMAGE_SOURCES_CHAIN_MAX) continue;
         *ret_busy = true;

@@ -114,9 +114,8 @@ static int report_route_problems(const struct problem_sink *to, struct describe 
 
 static int report_app_route_problems(const struct problem_sink *to, const struct app *a,
                                      const struct app_facts *facts) {
-    void *svc;
     int r = 0;
-    for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &svc);) {
+    map_each_while (!r, struct service, svc, &a->services) {
         const struct spec_service *now = routes_active_definition(svc);
         if (!now || (!now->def->n_routes && !*now->def->unread_labels)) continue;
         if (problems_is_monitored(svc) && rule_active(svc))
@@ -183,9 +182,7 @@ static void check_route_limit(const struct state *s, const struct problem_sink *
     static const struct limit_def limit = {"routes", "routes",
                                            "remove routes, or merge hosts into a wildcard host"};
     size_t all = 0, of_tenants = 0;
-    void *value;
-    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
-        const struct app *a = value;
+    map_each (const struct app, a, &s->apps) {
         for (size_t k = 0; a->spec->has_routes && !a->removing && k < a->spec->app->n_services;
              k++) {
             const size_t n = a->spec->app->services[k]->n_routes;

@@ -42,8 +42,7 @@ static bool stop_at_second_auth_service(void *ctx, struct service *svc, const Or
 
 bool forward_auth_resolves(const struct service *svc, const Orlop__Route *r) {
     struct auth_search q = {.from = svc, .route = r};
-    void *other;
-    for (size_t i = 0; map_next(&svc->app->services, &i, NULL, &other);)
+    map_each (struct service, other, &svc->app->services)
         if (can_be_auth_service(&q, other)) return true;
     return !routes_each(svc->app->state, stop_at_second_auth_service, &q) && q.found;
 }

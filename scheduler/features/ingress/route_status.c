@@ -68,8 +68,7 @@ char *route_join_faults(struct describe *d, char *first, char *second) {
 static char *port_trouble(struct describe *d, const struct service *svc, uint32_t port) {
     const struct serving v = serving_summarize_service(svc, NULL);
     struct err why;
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link) {
         const struct reach_query q = {.from = t->node, .port = port, .now_ms = d->now_ms};
         if (rule_serving(t) && reach_of(t, q, &why) == REACH_NO && is_serving_endpoint(&v, t))
             return describe_printf(d, "%s", why.text);
@@ -81,8 +80,7 @@ static char *port_trouble(struct describe *d, const struct service *svc, uint32_
 static bool proxy_reaches_no_replica(const struct service *svc, const struct node *proxy) {
     const struct serving v = serving_summarize_service(svc, NULL);
     bool any = false;
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link) {
         if (!rule_serving(t) || !is_serving_endpoint(&v, t)) continue;
         if (reach_of(t, (struct reach_query){.from = proxy}, NULL) != REACH_NO) return false;
         any = true;

@@ -72,8 +72,7 @@ static int list_old_revision_addresses(const struct service *svc, const struct s
     size_t n = 0;
     list_each (it, &svc->tasks) n++;
     if (!(out->olders = arena_alloc(a, (n + 1) * sizeof *out->olders))) return -ENOMEM;
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link) {
         for (size_t i = 0; t->holds && str_eq(t->def->hash, before->hash) && i < t->n_addresses;
              i++)
             if (t->addresses[i].network == network)
@@ -130,10 +129,8 @@ static const struct spec_service *other_running_definition(const struct service 
         svc->update.good ? spec_find(svc->update.good, svc->name) : NULL;
     if (good && !spec_is_alike(good, now)) return good;
 
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link)
         if (t->holds && !spec_is_alike(t->def, now)) return t->def;
-    }
     return NULL;
 }
 

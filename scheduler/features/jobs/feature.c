@@ -123,10 +123,9 @@ static void report_job_problems(const struct problem_sink *to, const struct app_
 static int report_app_job_problems(const struct problem_sink *to, const struct app *a,
                                    const struct app_facts *facts) {
     struct runs runs = {0};
-    void *svc;
     if (!a->spec->has_jobs) return 0;
     int r = jobs_list_app_runs(a, &runs);
-    for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &svc);)
+    map_each_while (!r, struct service, svc, &a->services)
         if (problems_is_monitored(svc) && jobs_schedule(svc, NULL))
             report_job_problems(to, facts, svc, &runs);
     mem_free(runs.v);

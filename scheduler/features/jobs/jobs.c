@@ -129,17 +129,12 @@ void api__job_list(struct sched *s, struct bus_stream *stream, const ProtobufCMe
     Orlop__JobListAnswer m = ORLOP__JOB_LIST_ANSWER__INIT;
     struct describe d;
     size_t most = 1;
-    void *value;
-    for (size_t i = 0; map_next(&s->state.apps, &i, NULL, &value);) {
-        const struct app *a = value;
+    map_each (const struct app, a, &s->state.apps)
         if (a->spec->has_jobs) most += a->spec->app->n_services;
-    }
     describe_init(&d, s);
     bool ok = (m.jobs = arena_alloc(&d.arena, most * sizeof *m.jobs)) != NULL;
-    for (size_t i = 0; ok && map_next(&s->state.apps, &i, NULL, &value);) {
-        const struct app *a = value;
+    map_each_while (ok, const struct app, a, &s->state.apps)
         if (a->spec->has_jobs && names_app(r->app, a->name)) ok = add_jobs(&d, a, r->service, &m);
-    }
     if (!ok)
         bus_fail(stream, -ENOMEM, "out of memory");
     else if (*r->service && !m.n_jobs)

@@ -29,8 +29,7 @@ static bool links_match_state(const struct state *s, const Orlop__BlockedLinks *
 static Orlop__BlockedLinks *compute_links_if_changed(const struct sched *s, struct arena *a) {
     VEC(struct blocked_link) links = {0};
     int r = 0;
-    list_each (it, &s->state.nodes_changed) {
-        const struct node *n = list_entry(it, struct node, changed);
+    list_each_entry (const struct node, n, &s->state.nodes_changed, changed) {
         Orlop__PathFault faults[NODE_PATH_FAULTS_MAX];
         for (size_t i = path_faults_of(s->agents, n, faults); !r && i--;) {
             const struct blocked_link link = {n, state_node_numbered(&s->state, faults[i].number)};

@@ -47,10 +47,8 @@ static bool is_proxy_node(const struct node *n) {
 }
 
 static bool all_are_isolated(const struct graph *g, size_t audience) {
-    list_each (it, &g->s->nodes_changed) {
-        const struct node *n = list_entry(it, struct node, changed);
+    list_each_entry (const struct node, n, &g->s->nodes_changed, changed)
         if (n->up && !g->nodes[n->number].isolated[audience]) return false;
-    }
     return true;
 }
 

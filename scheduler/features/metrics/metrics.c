@@ -202,9 +202,7 @@ static void add_snapshot_time(void *ctx, const struct service *svc, const char *
 }
 
 static void add_snapshots(struct gather *g) {
-    void *value;
-    for (size_t i = 0; map_next(&g->sched->state.apps, &i, NULL, &value);) {
-        const struct app *a = value;
+    map_each (const struct app, a, &g->sched->state.apps) {
         if (!is_visible(g, a)) continue;
         struct standby standby;
         for (size_t k = 0; standby_next(a, &k, &standby);) add_standby(g, &standby);
@@ -336,8 +334,7 @@ static bool serves_visible_routes(const struct gather *g, const struct node *n) 
 /* A tenant sees only the nodes that run its tasks or serve its routes. */
 static void collect_node(struct gather *g, const struct node *n) {
     bool query_node = !*((const struct scrape *) g->ctx)->of;
-    list_each (it, &n->tasks) {
-        const struct task *t = list_entry(it, struct task, node_link);
+    list_each_entry (const struct task, t, &n->tasks, node_link) {
         if (rule_final(t) || !is_visible(g, t->service->app) || g->arena.exhausted) continue;
         add_task(g, t);
         query_node = true;

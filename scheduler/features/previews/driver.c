@@ -295,9 +295,8 @@ static void start_job(struct preview_driver *d, const Orlop__Preview *m) {
 
 static void start_due_jobs(struct preview_driver *d) {
     struct sched *s = d->sched;
-    const Orlop__Preview *m;
     d->may_plan &= s->ready && !s->closing;
-    for (size_t i = 0; d->may_plan && (m = rows_next(&s->state.previews, &i));) {
+    map_each_while (d->may_plan, const Orlop__Preview, m, &s->state.previews) {
         const bool has_work =
             !str_eq(m->state, PREVIEW_READY) || preview_must_end(&s->state, m, sched_now_ms(s));
         if (has_work && !map_get(&d->jobs, m->app)) start_job(d, m);

@@ -113,13 +113,11 @@ static int compare_previews(const void *a, const void *b) {
 static void send_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const char *app = ((const Orlop__PreviewListRequest *) (const void *) req)->app;
     Orlop__PreviewList list = ORLOP__PREVIEW_LIST__INIT;
-    const Orlop__PreviewSettings *settings;
-    const Orlop__Preview *m;
     SCOPED_ARENA(a, API_BUDGET_BYTES);
-    for (size_t i = 0; (m = rows_next(&s->state.previews, &i));)
+    map_each (const Orlop__Preview, m, &s->state.previews)
         if (!*app || str_eq(m->original, app))
             PB_LIST_ADD(&a, &list, previews, describe_preview(s, m, &a));
-    for (size_t i = 0; (settings = rows_next(&s->state.preview_settings, &i));)
+    map_each (const Orlop__PreviewSettings, settings, &s->state.preview_settings)
         if (!*app || str_eq(settings->app, app)) PB_LIST_ADD(&a, &list, settings, settings);
     int r = 0;
     feature_each (f, preview_errors) r = r ? r : f->preview_errors(s, app, &a, &list);

@@ -10,7 +10,6 @@ enum { REQUEST_TIMEOUT_MS = 60000 };
 
 static int list_work(struct preview_images *x, const struct state *s, const Orlop__Preview *m) {
     const Orlop__ImageName *name;
-    void *value;
     int r = 0;
     for (size_t i = 0; !r && i < m->n_image_digests; i++)
         r = strv_add(&x->digests, m->image_digests[i]);
@@ -20,10 +19,8 @@ static int list_work(struct preview_images *x, const struct state *s, const Orlo
         if (!r) r = strv_add(&x->tag_nodes, name->node);
         if (!r) r = strv_add(&x->digests, name->digest);
     }
-    for (size_t i = 0; !r && map_next(&s->nodes, &i, NULL, &value);) {
-        const struct node *n = value;
+    map_each_while (!r, const struct node, n, &s->nodes)
         if (n->up) r = strv_add(&x->nodes, n->name);
-    }
     x->listed = true;
     return r;
 }

@@ -124,11 +124,8 @@ static void tick_checks(struct sched *s, bool may_plan) {
 /* A node has one problem of a kind, so it names the first missing program. */
 static const struct program_advice *first_missing_program(const struct programs *p,
                                                           const char *node) {
-    void *value;
-    for (size_t i = 0; map_next(&p->checks, &i, NULL, &value);) {
-        const struct check *k = value;
+    map_each (const struct check, k, &p->checks)
         if (*k->missing.problem && str_eq(k->node, node)) return &k->missing;
-    }
     return NULL;
 }
 

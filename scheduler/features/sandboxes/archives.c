@@ -40,8 +40,7 @@ bool archives_is_hash(const char *text) {
 
 static struct archive *find_archive(const struct archives *all, const char *tenant,
                                     const char *hash) {
-    struct archive *m;
-    for (size_t i = 0; (m = rows_next(&all->by_ticket, &i));) {
+    map_each (struct archive, m, &all->by_ticket) {
         if (!str_eq(m->hash, hash) || !str_eq(m->tenant, tenant)) continue;
         m->used_ms = clock_mono_ms();
         return m;
@@ -64,8 +63,7 @@ static void free_archive(void *value) {
 static bool has_room(const struct archives *all, const char *tenant, size_t count, uint64_t bytes) {
     size_t own_count = count;
     uint64_t own_bytes = bytes;
-    const struct archive *m;
-    for (size_t i = 0; (m = rows_next(&all->by_ticket, &i));) {
+    map_each (const struct archive, m, &all->by_ticket) {
         bytes += m->bytes;
         if (!str_eq(m->tenant, tenant)) continue;
         own_count++;
@@ -77,7 +75,7 @@ static bool has_room(const struct archives *all, const char *tenant, size_t coun
 
 static bool remove_least_used(struct archives *all, const char *tenant) {
     struct archive *m, *oldest = NULL;
-    for (size_t i = 0; (m = rows_next(&all->by_ticket, &i));)
+    for (size_t i = 0; (m = map_next_value(&all->by_ticket, &i));)
         if (str_eq(m->tenant, tenant) && !m->upload && (!oldest || m->used_ms < oldest->used_ms))
             oldest = m;
     if (!oldest || clock_mono_ms() - oldest->used_ms < IN_USE_MS) return false;
@@ -186,8 +184,7 @@ int archives_receive(struct archives *all, const char *directory,
 }
 
 void archives_expire(struct archives *all) {
-    struct archive *m;
-    for (size_t i = 0; (m = rows_next(&all->by_ticket, &i));) {
+    map_each (struct archive, m, &all->by_ticket) {
         if (clock_mono_ms() - m->used_ms < UNUSED_MS) continue;
         if (m->upload)
             bus_fail(m->upload, -ETIMEDOUT, "the upload has stalled");

@@ -24,7 +24,7 @@ static bool is_better_target(const struct node *n, const struct node *than, cons
 /* NULL: there is no active node without a copy of M. */
 static const struct node *choose_target(const struct state *s, const Orlop__Snap *m) {
     const struct node *n, *best = NULL;
-    for (size_t i = 0; (n = rows_next(&s->nodes, &i));)
+    for (size_t i = 0; (n = map_next_value(&s->nodes, &i));)
         if (is_active(n) && !snap_has_copy(s, m, n->name) &&
             (!best || is_better_target(n, best, m)))
             best = n;
@@ -35,7 +35,7 @@ static const struct node *choose_target(const struct state *s, const Orlop__Snap
 static bool must_leave_draining_node(const struct state *s, const Orlop__Snap *m) {
     const struct node *n = snap_live_node_with_all_parts(s, m);
     if (!n || n->mode != ORLOP__NODE_MODE__NODE_DRAINING) return false;
-    for (size_t i = 0; (n = rows_next(&s->nodes, &i));)
+    for (size_t i = 0; (n = map_next_value(&s->nodes, &i));)
         if (is_active(n) && snap_has_copy(s, m, n->name)) return false;
     return true;
 }

@@ -122,8 +122,7 @@ static void advance_settling_sandboxes(struct batch *b) {
 }
 
 static void advance_busy_templates(struct batch *b) {
-    const Orlop__SandboxTemplate *t;
-    for (size_t i = 0; (t = rows_next(&b->state->sandbox_templates, &i));)
+    map_each (const Orlop__SandboxTemplate, t, &b->state->sandbox_templates)
         if (t->capturing || t->warming || t->expires_unix_ms) advance_template(b, t);
 }
 
@@ -131,7 +130,7 @@ static void advance_busy_templates(struct batch *b) {
 static void sweep_paused_sandboxes(struct batch *b) {
     size_t *at = &b->driver->sandboxes_at;
     for (size_t n = 0; n < SWEEP_ROWS && has_room(b); n++) {
-        const Orlop__Sandbox *m = rows_next(&b->state->sandboxes, at);
+        const Orlop__Sandbox *m = map_next_value(&b->state->sandboxes, at);
         if (!m) {
             *at = 0;
             return;
@@ -141,8 +140,7 @@ static void sweep_paused_sandboxes(struct batch *b) {
 }
 
 static bool has_warmer_of_complete_template(const struct state *s) {
-    const Orlop__SandboxTemplate *t;
-    for (size_t i = 0; (t = rows_next(&s->sandbox_templates, &i));)
+    map_each (const Orlop__SandboxTemplate, t, &s->sandbox_templates)
         if (t->warming && !t->capturing) return true;
     return false;
 }
@@ -152,7 +150,7 @@ static void sweep_idle_templates(struct batch *b) {
     size_t *at = &b->driver->templates_at;
     bool may_warm = !has_warmer_of_complete_template(b->state);
     for (size_t n = 0; n < SWEEP_ROWS && has_room(b); n++) {
-        const Orlop__SandboxTemplate *t = rows_next(&b->state->sandbox_templates, at);
+        const Orlop__SandboxTemplate *t = map_next_value(&b->state->sandbox_templates, at);
         if (!t) {
             *at = 0;
             return;

@@ -120,7 +120,7 @@ void api__sandbox_template_list(struct sched *s, struct bus_stream *stream,
     const Orlop__SandboxTemplate *t =
         *q->name ? sandbox_template_lookup(&s->state, q->tenant, q->name, &why) : NULL;
     if (t) PB_LIST_ADD(&a, &list, templates, sandbox_template_info(&a, &s->state, t));
-    for (size_t i = 0; !*q->name && (t = rows_next(&s->state.sandbox_templates, &i));)
+    for (size_t i = 0; !*q->name && (t = map_next_value(&s->state.sandbox_templates, &i));)
         if (str_eq(t->tenant, q->tenant) && !t->capturing && !t->expires_unix_ms)
             PB_LIST_ADD(&a, &list, templates, sandbox_template_info(&a, &s->state, t));
     for (size_t i = 0; q->without_values && !a.exhausted && i < list.n_templates; i++) {

@@ -51,7 +51,7 @@ static int find_sandbox_by_signature(struct sched *s, const Orlop__SandboxOpenRe
         return err_say(why, -EMFILE, "too many requests with signed URLs; retry");
     for (size_t i = 0; (m = sandbox_index_next_active(&s->state, &i));)
         if (signature_matches_sandbox(m, q)) break;
-    for (size_t i = 0; !m && s->ready && (paused = rows_next(&s->state.sandboxes, &i));)
+    for (size_t i = 0; !m && s->ready && (paused = map_next_value(&s->state.sandboxes, &i));)
         if (paused->settings->auto_resume && signature_matches_sandbox(paused, q)) m = paused;
     ratelimit_charge(&d->searches, SEARCH_SHARE * (clock_mono_ns() - began_ns), began_ns);
     *ret = m;

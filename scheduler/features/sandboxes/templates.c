@@ -179,8 +179,7 @@ void api__sandbox_snapshot(struct sched *s, struct bus_stream *stream,
 /* A complete template with NAME, and one of the N TAGS unless that is 0; or NULL. */
 static const Orlop__SandboxTemplate *find_by_name(const struct state *s, const char *tenant,
                                                   const char *name, char *const *tags, size_t n) {
-    const Orlop__SandboxTemplate *t;
-    for (size_t i = 0; *name && (t = rows_next(&s->sandbox_templates, &i));) {
+    map_each_while (*name, const Orlop__SandboxTemplate, t, &s->sandbox_templates) {
         if (t->capturing || !str_eq(t->name, name) || !str_eq(t->tenant, tenant)) continue;
         if (!n) return t;
         for (size_t k = 0; k < n; k++)

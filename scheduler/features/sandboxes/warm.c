@@ -19,8 +19,7 @@ static bool runs_sandboxes(const struct node *n) {
 }
 
 bool warm_is_available(const struct state *s, const Orlop__SandboxTemplate *t) {
-    void *n;
-    for (size_t i = 0; t->n_warm && map_next(&s->nodes, &i, NULL, &n);)
+    map_each_while (t->n_warm, struct node, n, &s->nodes)
         if (runs_sandboxes(n) && warm_for_node(s, t, n)) return true;
     return false;
 }
@@ -30,10 +29,8 @@ bool warm_is_available(const struct state *s, const Orlop__SandboxTemplate *t) {
 /* Memory whose holders are down is kept until other memory has replaced it. */
 static bool is_used(const struct state *s, const Orlop__SandboxTemplate *t,
                     const Orlop__SandboxWarm *w) {
-    void *value;
     if (!sandbox_count_copies(s, sandbox_find_snapshot(s, t->tenant, w->snapshot))) return false;
-    for (size_t i = 0; map_next(&s->nodes, &i, NULL, &value);) {
-        const struct node *n = value;
+    map_each (const struct node, n, &s->nodes) {
         const Orlop__SandboxWarm *chosen = warm_for_node(s, t, n);
         if (*n->inventory->microvms && (chosen ? chosen == w : warm_suits_node(w, n))) return true;
     }
@@ -60,8 +57,7 @@ bool warm_plan_dropping_unused(struct sandbox_plan *p, const Orlop__SandboxTempl
 }
 
 static const struct node *first_cold_node(const struct state *s, const Orlop__SandboxTemplate *t) {
-    void *n;
-    for (size_t i = 0; map_next(&s->nodes, &i, NULL, &n);)
+    map_each (struct node, n, &s->nodes)
         if (runs_sandboxes(n) && !warm_for_node(s, t, n)) return n;
     return NULL;
 }

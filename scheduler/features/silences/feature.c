@@ -41,7 +41,7 @@ static void silence_list(struct sched *s, struct bus_stream *stream, const Proto
     Orlop__Silence *active[SILENCES_MAX], *m;
     (void) req;
     list.silences = active;
-    for (size_t i = 0; (m = rows_next(&s->state.silences, &i));)
+    for (size_t i = 0; (m = map_next_value(&s->state.silences, &i));)
         if (m->until_unix_ms > sched_now_ms(s)) active[list.n_silences++] = m;
     bus_respond_pb(stream, &list.base);
 }
@@ -85,7 +85,7 @@ static void end_expired_silence(struct sched *s, bool may_plan) {
     Orlop__SilenceEnd e = ORLOP__SILENCE_END__INIT;
     const Orlop__Silence *m = NULL;
     if (!may_plan || self->proposing) return;
-    for (size_t i = 0; (m = rows_next(&s->state.silences, &i));)
+    for (size_t i = 0; (m = map_next_value(&s->state.silences, &i));)
         if (m->until_unix_ms <= sched_now_ms(s)) break;
     if (!m) return;
     if (!str_eq(self->announced, m->id)) reemit_unsilenced_problems(s, m);

@@ -130,9 +130,7 @@ static int propose_snapshot_entry(struct operation *op) {
 /* Only captures without a client time out: nobody would notice that a scheduled one hangs. */
 void creations_tick(struct snapshots *x, int64_t mono_ms) {
     char text[ERR_TEXT_MAX];
-    void *value;
-    for (size_t i = 0; map_next(&x->creations, &i, NULL, &value);) {
-        struct creation *c = value;
+    map_each (struct creation, c, &x->creations) {
         if (!c->capture.running || c->op.client) continue;
         c->had_turn = mono_ms - c->began_ms >= CREATE_TURN_MS;
         if (mono_ms - c->began_ms < CREATE_SCHEDULED_HOURS * INT64_C(3600000)) continue;

@@ -202,9 +202,7 @@ static bool node_allows_all_services(const struct arrival_row *w, const struct n
 
 /* A rollback restores the volumes of a node that is down on the node that has the snapshot. */
 static const struct node *substitute_node(const struct arrival_row *w, struct slots *asked) {
-    void *value;
-    for (size_t i = 0; map_next(&w->app->state->nodes, &i, NULL, &value);) {
-        const struct node *n = value;
+    map_each (const struct node, n, &w->app->state->nodes) {
         if (n->up && n->mode == ORLOP__NODE_MODE__NODE_ACTIVE &&
             node_allows_all_services(w, n, asked))
             return n;

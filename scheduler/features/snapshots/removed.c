@@ -37,11 +37,8 @@ static struct removed_op *removed_of(struct operation *op) {
 
 /* A task of APP that can be saved now, or NULL. */
 static const struct task *first_unsaved_task(const struct state *s, const char *app) {
-    void *value;
-    for (size_t i = 0; map_next(&s->unsaved_tasks, &i, NULL, &value);) {
-        const struct task *t = value;
+    map_each (const struct task, t, &s->unsaved_tasks)
         if (removed_can_save(t) && str_eq(t->service->app->name, app)) return t;
-    }
     return NULL;
 }
 
@@ -135,14 +132,10 @@ void removed_start_pending_snapshots(struct snapshots *x) {
                                         .action_hours = REMOVED_TIMEOUT_HOURS,
                                         .finish = finish_removed_op};
     const struct app *waiting = NULL;
-    void *value;
-    for (size_t i = 0; map_next(&x->removals, &i, NULL, &value);) {
-        struct removed_op *o = value;
+    map_each (struct removed_op, o, &x->removals)
         if (!o->op.cancelled && !first_unsaved_task(&x->sched->state, o->app))
             op_cancel(&o->op, -ECANCELED, "nothing is left to save");
-    }
-    for (size_t i = 0; map_next(&x->sched->state.unsaved_tasks, &i, NULL, &value);) {
-        const struct task *t = value;
+    map_each (const struct task, t, &x->sched->state.unsaved_tasks) {
         const struct app *a = t->service->app;
         if (a == waiting || !removed_can_save(t) || map_get(&x->removals, a->name)) continue;
         if (removed_more_tasks_are_ending(a)) {
@@ -175,9 +168,7 @@ char *removed_describe_save_failure(struct describe *d, const struct task *t) {
 
 void removed_report_save_failures(struct sched *s, const struct problem_sink *to) {
     char name[STATE_NAME_MAX], remedy[ERR_TEXT_MAX];
-    void *value;
-    for (size_t i = 0; map_next(&s->state.unsaved_tasks, &i, NULL, &value);) {
-        const struct task *t = value;
+    map_each (const struct task, t, &s->state.unsaved_tasks) {
         const char *failure = last_save_error(s, t);
         if (!failure) continue;
         snprintf(remedy, sizeof remedy, "fix that, or delete the data with `orlop data rm %s`",

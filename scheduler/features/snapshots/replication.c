@@ -341,9 +341,7 @@ void replication_tick(struct snapshots *x, int64_t mono_ms) {
     const Orlop__Snap *m;
     struct map apps = {0};
     size_t busy = 0;
-    void *value;
-    for (size_t i = 0; map_next(&x->copies, &i, NULL, &value);) {
-        struct snap_copy *c = value;
+    map_each (struct snap_copy, c, &x->copies) {
         m = snapshot_of_copy(c);
         if (!m && c->running) {
             op_cancel(c->running, -ENOENT, "the snapshot was removed");
@@ -359,9 +357,6 @@ void replication_tick(struct snapshots *x, int64_t mono_ms) {
 }
 
 void replication_forget_failed_copies(struct snapshots *x) {
-    void *value;
-    for (size_t i = 0; map_next(&x->copies, &i, NULL, &value);) {
-        struct snap_copy *c = value;
+    map_each (struct snap_copy, c, &x->copies)
         if (!c->running) forget_copy(c);
-    }
 }

@@ -313,10 +313,8 @@ static void flag_nodes_needing_gc(struct snapshots *x) {
 
 void snap_gc_tick(struct snapshots *x) {
     size_t begun = 0;
-    void *value;
     flag_nodes_needing_gc(x);
-    for (size_t i = 0; map_next(&x->sweeps, &i, NULL, &value);) {
-        struct node_sweep *w = value;
+    map_each (struct node_sweep, w, &x->sweeps) {
         struct bus_conn *conn = agents_conn(x->sched->agents, w->node);
         bool is_due = (w->due || w->goes_on) && state_node(&x->sched->state, w->node);
         const bool rests = clock_mono_ms() < w->not_before_ms;

@@ -122,8 +122,7 @@ static bool report_copy_problem(const struct health_check *c, const struct servi
 static void report_copy_on_source_node(const struct health_check *c, const struct service *svc,
                                        const Orlop__SnapshotPolicy *p) {
     if (p->n_copies != 1) return;
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link) {
         if (t->newer || !t->node || !str_eq(t->node->name, p->copies[0])) continue;
         if (!locality_is_pinned(t, NULL) && !swaps_has_anonymous(t)) continue;
         problem_report(c->to, (struct finding){.kind = PROBLEM_COPY_SAME_NODE, .service = svc},
@@ -160,11 +159,10 @@ static void report_failed_test_restore(const struct problem_sink *to, const stru
 int snap_health_problems(const struct problem_sink *to, const struct app *a,
                          const struct app_facts *facts) {
     struct health_check c = {.to = to, .x = facts->sched ? snapshots_of(facts->sched) : NULL};
-    void *svc;
     report_failed_test_restore(to, a);
     if (!a->spec->takes_snapshots || a->removing) return 0;
     int r = list_app_snapshots(a, &c.history);
-    for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &svc);) {
+    map_each_while (!r, struct service, svc, &a->services) {
         const Orlop__SnapshotPolicy *p = policy_of(svc);
         if (!p) continue;
         report_schedule_problem(&c, svc, p);
@@ -215,10 +213,9 @@ int snap_health_visit_success_times(const struct app *a,
                                                 const char *target, int64_t unix_ms),
                                     void *ctx) {
     struct history h = {0};
-    void *svc;
     if (!a->spec->takes_snapshots) return 0;
     int r = list_app_snapshots(a, &h);
-    for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &svc);) {
+    map_each_while (!r, struct service, svc, &a->services) {
         const Orlop__SnapshotPolicy *p = policy_of(svc);
         if (!p) continue;
         const Orlop__Snap *last = last_scheduled(&h, p->schedule);

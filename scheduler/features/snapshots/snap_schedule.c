@@ -139,10 +139,8 @@ static void check_app_schedules(struct snapshots *x, const struct app *a) {
 void snap_schedule_tick(struct snapshots *x) {
     const char *key;
     void *value;
-    for (size_t i = 0; map_next(&x->sched->state.apps, &i, NULL, &value);) {
-        const struct app *a = value;
+    map_each (const struct app, a, &x->sched->state.apps)
         if (a->spec->takes_snapshots && !a->removing) check_app_schedules(x, a);
-    }
     for (size_t i = 0; map_next(&x->tried, &i, &key, &value);) {
         struct series *e = value;
         if (e->seen)

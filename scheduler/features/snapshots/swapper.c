@@ -54,9 +54,7 @@ static void free_phase_if_finished(struct swap_phase *p) {
 }
 
 static void leave_phase(struct swap_phase *p) {
-    void *value;
-    for (size_t i = 0; map_next(&p->nodes, &i, NULL, &value);) {
-        struct swap_node *n = value;
+    map_each (struct swap_node, n, &p->nodes) {
         tree_transfer_cancel(steal_ptr(&n->bringing));
         node_call_cancel(n->call);
     }
@@ -212,9 +210,7 @@ static void wait_for_leases(struct swap_phase *p, const Orlop__Swap *w) {
     const struct app *a = state_app(&p->x->sched->state, w->app);
     if (!a || w->phase != ORLOP__SWAP__PHASE__STOPPING || standbys_is_promotion(w)) return;
 
-    void *value;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        const struct service *svc = value;
+    map_each (const struct service, svc, &a->services) {
         if (!svc->held) continue;
         list_each (it, &svc->tasks)
             wait_for_lease_of_task(p, list_entry(it, struct task, service_link));

@@ -62,7 +62,7 @@ static void source_list(struct sched *s, struct bus_stream *stream, const Protob
         struct source_info_storage storage;
     } *rows = mem_array(map_len(&s->state.sources) + 1, sizeof *rows);
     list.sources = infos;
-    for (size_t i = 0, n = 0; rows && infos && (m = rows_next(&s->state.sources, &i)); n++) {
+    for (size_t i = 0, n = 0; rows && infos && (m = map_next_value(&s->state.sources, &i)); n++) {
         if (*app && !str_eq(app, m->settings->app)) continue;
         poller_describe(s, m, &rows[n].storage, &rows[n].info);
         infos[list.n_sources++] = &rows[n].info;
@@ -212,10 +212,9 @@ static void change_age_key(struct sched *s, struct bus_stream *stream,
 
 /* A webhook may be about any branch or pull request. */
 static void trigger_with_previews(struct sched *s, const char *app) {
-    const Orlop__Preview *p;
     poller_trigger(s, app);
     pull_requests_trigger(s, app, false);
-    for (size_t i = 0; (p = rows_next(&s->state.previews, &i));)
+    map_each (const Orlop__Preview, p, &s->state.previews)
         if (str_eq(p->original, app)) poller_trigger(s, p->app);
 }
 
@@ -272,8 +271,7 @@ static void report_source_problems(struct sched *s, const struct problem_sink *t
 static void report_all_source_problems(struct sched *s, const struct problem_sink *to) {
     static const struct limit_def limit = {"sources", "Git sources",
                                            "remove unused ones with `orlop source rm`"};
-    const Orlop__StoredSource *m;
-    for (size_t i = 0; (m = rows_next(&s->state.sources, &i));)
+    map_each (const Orlop__StoredSource, m, &s->state.sources)
         if (!state_preview(&s->state, m->settings->app)) report_source_problems(s, to, m);
     limit_check(to, &limit,
                 (struct limit_usage){map_len(&s->state.sources), sources_max(&s->state)});
@@ -289,10 +287,9 @@ static bool has_encrypted_files(const Orlop__StoredSource *m) {
 }
 
 static int list_programs_of_sources(const struct state *s, struct strv *features) {
-    const Orlop__StoredSource *m;
     if (!map_len(&s->sources)) return 0;
     if (strv_add(features, PROGRAMS_FOR_GIT) < 0) return -ENOMEM;
-    for (size_t i = 0; (m = rows_next(&s->sources, &i));)
+    map_each (const Orlop__StoredSource, m, &s->sources)
         if (has_encrypted_files(m)) return strv_add(features, PROGRAMS_FOR_SOPS);
     return 0;
 }

@@ -496,10 +496,8 @@ static void start_job(struct watch *w, enum phase phase) {
 
 /* The first client that needs a cycle at once, or NULL. */
 static const struct sync_client *first_active_client(const struct watch *w) {
-    list_each (it, &w->clients) {
-        const struct sync_client *k = list_entry(it, struct sync_client, link);
+    list_each_entry (const struct sync_client, k, &w->clients, link)
         if (!k->parked) return k;
-    }
     return NULL;
 }
 
@@ -511,11 +509,9 @@ static void start_poll_cycle(struct watch *w) {
     if (!first && !list_empty(&w->clients))
         first = list_entry(w->clients.next, struct sync_client, link);
     w->wish = first ? first->wish : (struct sync_wish){0};
-    list_each (it, &w->clients) {
-        struct sync_client *k = list_entry(it, struct sync_client, link);
+    list_each_entry (struct sync_client, k, &w->clients, link)
         k->served =
             k->wish.redeploy == w->wish.redeploy && str_eq(k->wish.approved, w->wish.approved);
-    }
     w->triggered = false;
     w->started_ms = clock_mono_ms();
     start_job(w, POLLING);
@@ -560,7 +556,7 @@ static void sync_watches(struct sched *s) {
             drop_watch(map_del(&p->watches, app), -ECANCELED,
                        "the source was paused, changed or removed meanwhile");
     }
-    for (size_t i = 0; (m = rows_next(&s->state.sources, &i));) {
+    for (size_t i = 0; (m = map_next_value(&s->state.sources, &i));) {
         app = m->settings->app;
         if (m->paused || map_get(&p->watches, app)) continue;
         struct watch *w = mem_zalloc(sizeof *w + strlen(app) + 1);
@@ -575,10 +571,8 @@ static void sync_watches(struct sched *s) {
 static struct watch *longest_waiting_watch(const struct poller *p, enum phase phase,
                                            enum phase busy, size_t *ret_busy) {
     struct watch *first = NULL;
-    void *value;
     *ret_busy = 0;
-    for (size_t i = 0; map_next(&p->watches, &i, NULL, &value);) {
-        struct watch *w = value;
+    map_each (struct watch, w, &p->watches) {
         *ret_busy += w->phase == busy;
         if (w->phase != phase) continue;
         if (!first || (phase == IDLE ? next_poll_ms(w) < next_poll_ms(first)

@@ -249,9 +249,7 @@ void promotion_handle_plan_request(struct sched *s, struct bus_stream *stream,
 }
 
 void promotion_stop(struct sched *s) {
-    void *value;
-    for (size_t i = 0; map_next(plans_of(s), &i, NULL, &value);) {
-        struct plan_call *k = value;
+    map_each (struct plan_call, k, plans_of(s)) {
         bus_fail(k->stream, -EAGAIN, "the scheduler is stopping; retry");
         free_plan_call(k);
     }

@@ -179,9 +179,8 @@ static bool is_abandoned(const struct state *s, const Orlop__Preview *p) {
 
 /* If a proposal fails, the next tick repeats it. */
 static void close_abandoned_previews(struct sched *s) {
-    const Orlop__Preview *p;
     struct writer w = {0};
-    for (size_t i = 0; (p = rows_next(&s->state.previews, &i));) {
+    map_each (const Orlop__Preview, p, &s->state.previews) {
         if (!is_abandoned(&s->state, p)) continue;
         if (!w.number && os_random(w.client, sizeof w.client) < 0) return;
 
@@ -276,9 +275,7 @@ static bool is_due(const struct tracker *t) {
 static struct tracker *next_to_list(const struct pull_requests *p) {
     struct tracker *first = NULL;
     size_t busy = 0;
-    void *value;
-    for (size_t i = 0; map_next(&p->trackers, &i, NULL, &value);) {
-        struct tracker *t = value;
+    map_each (struct tracker, t, &p->trackers) {
         busy += t->phase == LISTING;
         if (is_due(t) && (!first || t->due_ms < first->due_ms)) first = t;
     }
@@ -350,11 +347,10 @@ void pull_requests_trigger(struct sched *s, const char *app, bool ends_backoff) 
 
 int pull_requests_list_errors(const struct sched *s, const char *app, struct arena *a,
                               Orlop__PreviewList *to) {
-    const Orlop__PreviewSettings *settings;
     to->errors = arena_alloc(a, (map_len(&s->state.preview_settings) + 1) * sizeof *to->errors);
     if (!to->errors) return -ENOMEM;
 
-    for (size_t i = 0; (settings = rows_next(&s->state.preview_settings, &i));) {
+    map_each (const Orlop__PreviewSettings, settings, &s->state.preview_settings) {
         if (!settings->pull_requests || (*app && !str_eq(app, settings->app))) continue;
         const struct tracker *t = map_get(&pull_requests_of(s)->trackers, settings->app);
         struct err why = {0};

@@ -153,8 +153,7 @@ void status_reporter_tick(struct status_reporter *r, struct sched *s) {
     }
     drop_unused_channels(r, &s->state);
 
-    const Orlop__StoredSource *m;
-    for (size_t i = 0; (m = rows_next(&s->state.sources, &i));) {
+    map_each (const Orlop__StoredSource, m, &s->state.sources) {
         /* A restored cluster pauses its sources, and must not report beside the original. */
         const bool is_dormant = m->paused && !map_get(&r->channels, m->settings->app);
         if (!source_reports_statuses(m->settings) || is_dormant) continue;

@@ -175,9 +175,7 @@ static bool is_copy_due(struct sched *s, const struct standby *b, const struct s
 
 static bool is_below_concurrent_copy_limit(const struct sched *s, const char *app) {
     size_t all = 0, tenants = 0, own = 0;
-    void *value;
-    for (size_t i = 0; map_next(&standby_leader(s)->trackers, &i, NULL, &value);) {
-        const struct standby_tracker *t = value;
+    map_each (const struct standby_tracker, t, &standby_leader(s)->trackers) {
         if (!t->op) continue;
         all++;
         tenants += tenant_of(t->app).set;

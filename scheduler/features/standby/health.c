@@ -188,9 +188,7 @@ static Orlop__StandbyStatus *recorded_standby_status(const struct standby *b, st
 int standby_cluster_status(const struct sched *s, const char *tenant, struct arena *a,
                            Orlop__ClusterStatus *out) {
     struct standby b;
-    void *value;
-    for (size_t i = 0; map_next(&s->state.apps, &i, NULL, &value);) {
-        const struct app *app = value;
+    map_each (const struct app, app, &s->state.apps) {
         if (*tenant && !str_eq(tenant, app->owner.name)) continue;
         for (size_t k = 0; out->n_standbys < STANDBYS_MAX && standby_next(app, &k, &b);)
             PB_LIST_ADD(a, out, standbys,

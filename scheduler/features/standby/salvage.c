@@ -35,10 +35,8 @@ static const struct node *node_if_volume_unused(const struct state *s, const Orl
     const struct node *n = state_node(s, e->node);
     const char *home = locality_node(s, e->name);
     if (!n || !n->up || !home || str_eq(home, n->name)) return NULL;
-    list_each (it, &n->tasks) {
-        const struct task *t = list_entry(it, struct task, node_link);
+    list_each_entry (const struct task, t, &n->tasks, node_link)
         if (t->holds && volname_is_mounted_by_task(t, e->name)) return NULL;
-    }
     return n;
 }
 
@@ -135,10 +133,9 @@ static int snapshot_diverged_volumes(struct operation *op) {
     const struct state *s = &op->sched->state;
     const struct app *a = data_deployed_app(s, o->record->app);
     const struct node *n = NULL;
-    const Orlop__DataEntry *e;
     const char *volumes[STANDBY_VOLUMES_MAX];
     size_t n_volumes = 0;
-    for (size_t i = 0; n_volumes < array_len(volumes) && (e = rows_next(&s->data_diverged, &i));) {
+    map_each_while (n_volumes < array_len(volumes), const Orlop__DataEntry, e, &s->data_diverged) {
         if (!e->salvage || e->swap != o->record->swap || is_saved(s, e)) continue;
         if (!(n = node_if_volume_unused(s, e))) return OP_DONE;
         volumes[n_volumes++] = e->name;
@@ -168,9 +165,8 @@ void salvage_diverged_volumes_tick(struct sched *s) {
                                         .finish = finish_salvage};
     struct map *running = &standby_leader(s)->salvages;
     char key[SALVAGE_KEY_MAX];
-    const Orlop__DataEntry *e;
-    for (size_t i = 0;
-         map_len(running) < SALVAGES_AT_ONCE && (e = rows_next(&s->state.data_diverged, &i));) {
+    map_each_while (map_len(running) < SALVAGES_AT_ONCE, const Orlop__DataEntry, e,
+                    &s->state.data_diverged) {
         if (!e->salvage || !node_if_volume_unused(&s->state, e)) continue;
         snprintf(key, sizeof key, "%016llx", (unsigned long long) e->swap);
         if (map_get(running, key)) continue;

@@ -59,14 +59,13 @@ static Orlop__SyslogNodeStatus *describe_node(const struct sched *s, const struc
 static int describe_status(const struct sched *s, struct arena *a, Orlop__SyslogStatus *out) {
     struct logging_address to;
     struct err ignored = {0};
-    const struct node *n;
     if (logging_tls_address(s->state.syslog->address, &to, &ignored) < 0) return -EINVAL;
     char address[sizeof to.host + sizeof to.port + 2];
     snprintf(address, sizeof address, strchr(to.host, ':') ? "[%s]:%s" : "%s:%s", to.host, to.port);
     out->address = arena_strdup(a, address);
     out->nodes = arena_alloc(a, (map_len(&s->state.nodes) + 1) * sizeof(void *));
     if (!out->address || !out->nodes) return -ENOMEM;
-    for (size_t i = 0; (n = rows_next(&s->state.nodes, &i));)
+    map_each (const struct node, n, &s->state.nodes)
         if (!(out->nodes[out->n_nodes++] = describe_node(s, n, a))) return -ENOMEM;
     return 0;
 }
@@ -85,8 +84,7 @@ static void syslog_status(struct sched *s, struct bus_stream *stream, const Prot
 }
 
 static void report_failing_nodes(struct sched *s, const struct problem_sink *to) {
-    const struct node *n;
-    for (size_t i = 0; s->state.syslog && (n = rows_next(&s->state.nodes, &i));) {
+    map_each_while (s->state.syslog, const struct node, n, &s->state.nodes) {
         const struct agents_syslog *report = syslog_report_of(s, n);
         struct finding f = {
             .kind = PROBLEM_SYSLOG_FAILING, .node = n->name, .delay_ms = FAILING_PROBLEM_MS};

@@ -48,17 +48,13 @@ static Orlop__Tenant *wanted(struct arena *a, const Orlop__Tenant *t) {
 
 /* Whether A has plain containers, or would start some after a restart. */
 static bool has_non_vm_containers(const struct app *a) {
-    void *value;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        const struct service *svc = value;
+    map_each (const struct service, svc, &a->services) {
         const struct spec_service *wanted = rule_wanted(svc);
         const struct spec_service *newest = wanted ? spec_find(a->spec, svc->name) : NULL;
         if (wanted && !microvm_wanted(wanted->def)) return true;
         if (newest && !microvm_wanted(newest->def)) return true; /* its update may be retried */
-        list_each (it, &svc->tasks) {
-            const struct task *t = list_entry(it, struct task, service_link);
+        list_each_entry (const struct task, t, &svc->tasks, service_link)
             if (t->holds && !microvm_wanted(t->def->def)) return true;
-        }
     }
     return false;
 }

@@ -38,8 +38,7 @@ static int add_task_revisions_to_view(const struct service *svc, const struct no
     m->addresses = arena_alloc(a, n * sizeof *m->addresses);
     m->revisions = arena_alloc(a, n * sizeof *m->revisions);
     if (!m->addresses || !m->revisions) return -ENOMEM;
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link) {
         for (size_t i = 0; t->holds && i < t->n_addresses; i++) {
             if (t->addresses[i].network != out->network) continue;
             m->addresses[m->n_addresses++] = t->addresses[i].address;

@@ -41,9 +41,7 @@ void proxy_reports_poll(struct proxy_reports *r, struct sched *s, uint32_t metho
 }
 
 void proxy_reports_clear(struct proxy_reports *r) {
-    void *value;
-    for (size_t i = 0; map_next(&r->nodes, &i, NULL, &value);) {
-        struct proxy_report *n = value;
+    map_each (struct proxy_report, n, &r->nodes) {
         node_call_cancel(n->call);
         arena_fini(&n->arena);
         mem_free(n);

@@ -34,10 +34,8 @@ static void add_rate(struct route_errors *e, const Orlop__RouteErrorRate *m) {
 }
 
 static void sum_reports(struct route_errors *e) {
-    void *value;
     clear_rates(e);
-    for (size_t i = 0; map_next(&e->reports.nodes, &i, NULL, &value);) {
-        const struct proxy_report *report = value;
+    map_each (const struct proxy_report, report, &e->reports.nodes) {
         const Orlop__NodeErrorRates *m = report->message;
         if (!m || clock_mono_ms() - report->received_ms > REPORT_FRESH_MS) continue;
         for (size_t k = 0; k < m->n_routes && k < ROUTES_MAX; k++) add_rate(e, m->routes[k]);
@@ -66,10 +64,8 @@ void route_errors_tick(struct sched *s, bool may_plan) {
 
 /* The errors of a revision that was replaced, stopped or paused are over. */
 static bool revision_serves(const struct service *svc, uint64_t revision) {
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link)
         if (t->spec->revision == revision && rule_serving(t)) return true;
-    }
     return false;
 }
 
@@ -110,8 +106,7 @@ static const char *choose_remedy(const struct service *svc, int64_t now_ms) {
 
 int route_errors_problems(const struct problem_sink *to, const struct app *a,
                           const struct app_facts *facts) {
-    void *svc;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &svc);) {
+    map_each (struct service, svc, &a->services) {
         const char *text = describe_errors(facts->sched, facts->ctx, svc);
         if (!text || !problems_is_monitored(svc)) continue;
         const struct finding f = {.kind = PROBLEM_ROUTE_ERRORS,

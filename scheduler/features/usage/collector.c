@@ -139,9 +139,7 @@ static void poll_node(struct sched *s, struct usage_poll *p, const char *node) {
 
 static void poll_due_nodes(struct sched *s, struct usage_collector *c) {
     unsigned started = 0;
-    void *value;
-    for (size_t i = 0; started < POLLS_PER_TICK && map_next(&s->state.nodes, &i, NULL, &value);) {
-        const struct node *n = value;
+    map_each_while (started < POLLS_PER_TICK, const struct node, n, &s->state.nodes) {
         struct usage_poll *p = n->up ? get_or_add_poll(c, n->name) : NULL;
         if (!p || p->call || clock_mono_ms() < p->next_ms) continue;
         poll_node(s, p, n->name);

@@ -69,11 +69,10 @@ static int compare_rows(const void *left, const void *right) {
 static int list_accounts(const struct state *s, struct usage_query *q, struct err *why) {
     const Orlop__Tenant *own = state_tenant(s, q->request->tenant);
     const char *name = own ? own->name : q->request->name;
-    const Orlop__UsageAccount *m;
     bool exists = !*name || state_tenant(s, name);
     if (own && *q->request->name && !str_eq(q->request->name, name))
         return err_say(why, -EPERM, "this request is for tenant %s only", name);
-    for (size_t i = 0; q->list.n_days <= ROWS_MAX && (m = rows_next(&s->usage_accounts, &i));) {
+    map_each_while (q->list.n_days <= ROWS_MAX, const Orlop__UsageAccount, m, &s->usage_accounts) {
         if ((*name && !str_eq(m->tenant, name)) ||
             (own && own->created_unix_ms != m->tenant_created_unix_ms))
             continue;
@@ -90,13 +89,11 @@ static int list_accounts(const struct state *s, struct usage_query *q, struct er
 }
 
 static int run_query(const struct sched *s, struct usage_query *q, struct err *why) {
-    void *value;
     if (parse_day(q->request->until, q->now_ms / USAGE_DAY_MS, &q->last_day, why) < 0 ||
         parse_day(q->request->since, q->last_day - DEFAULT_DAYS_BEFORE, &q->first_day, why) < 0)
         return -EINVAL;
     if (q->first_day > q->last_day) return err_say(why, -EINVAL, "the first day is after the last");
-    for (size_t i = 0; map_next(&s->state.nodes, &i, NULL, &value);) {
-        struct node *n = value;
+    map_each (struct node, n, &s->state.nodes) {
         if (!usage_node_is_not_reporting(s, n)) continue;
         q->list.incomplete = true;
         if (!*q->request->tenant) PB_LIST_ADD(q->arena, &q->list, silent_nodes, n->name);

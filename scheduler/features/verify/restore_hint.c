@@ -17,8 +17,7 @@ enum { HINT_PARTS_MAX = 1 << 16 }; /* bounds the search */
 
 static bool has_lost_data(const struct service *svc) {
     char what[LOCALITY_TEXT_MAX];
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link) {
         if (t->newer || rule_final(t)) continue;
         const struct node *n =
             data_required_node(svc->app->state, svc, t->spec, t->def, t->slot, what);

@@ -264,11 +264,8 @@ int verify_begin(struct verifier *x, const struct verify_order *o, struct err *w
 /* --- cleanup and schedules ------------------------------------------------------------------- */
 
 static bool is_under_test(const struct verifier *x, const char *name) {
-    void *value;
-    for (size_t i = 0; map_next(&x->verifications, &i, NULL, &value);) {
-        const struct verification *v = value;
+    map_each (const struct verification, v, &x->verifications)
         if (!v->tested && str_eq(tenant_bare(v->clone), name)) return true;
-    }
     return false;
 }
 
@@ -310,10 +307,8 @@ static void start_if_due(struct verifier *x, const struct app *a) {
 void verify_tick(struct verifier *x, bool may_plan) {
     const struct state *s = &x->sched->state;
     const Orlop__Snap *m;
-    void *value;
     if (!may_plan) return;
-    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
-        const struct app *a = value;
+    map_each (const struct app, a, &s->apps) {
         if (a->removing) continue;
         if (a->spec->app->verification && !is_under_test(x, tenant_bare(a->name)))
             remove_clone(x->sched, a);

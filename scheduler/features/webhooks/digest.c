@@ -73,8 +73,7 @@ static bool has_migration_failed(const struct task *t) {
 }
 
 static const char *find_failed_migration(const struct app *a) {
-    void *svc;
-    for (size_t i = 0; a && map_next(&a->services, &i, NULL, &svc);) {
+    map_each_while (a, struct service, svc, &a->services) {
         const struct task *t = migration_task(svc);
         if (t && has_migration_failed(t) && !release_migration_rerun_failed(t))
             return t->service->name;
@@ -88,8 +87,7 @@ static bool is_migrating(const struct service *svc) {
 }
 
 static bool is_rollout_in_progress(const struct app *a) {
-    void *svc;
-    for (size_t i = 0; a && !a->removing && map_next(&a->services, &i, NULL, &svc);)
+    map_each_while (a && !a->removing, struct service, svc, &a->services)
         if (update_is_under_way(svc) || release_is_pending_for(svc) || is_migrating(svc))
             return true;
     return false;

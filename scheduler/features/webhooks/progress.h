@@ -14,8 +14,7 @@ static inline void progress_advance(Orlop__WebhookProgress *p, const Orlop__Even
 
 /* Moves P back to the oldest of the QUEUED payloads. Later ones that have overtaken it are then sent twice. */
 static inline void progress_rewind(Orlop__WebhookProgress *p, const struct list *queued) {
-    list_each (it, queued) {
-        const struct webhook_payload *l = list_entry(it, struct webhook_payload, link);
+    list_each_entry (const struct webhook_payload, l, queued, link) {
         if (!l->idx && !l->time_ms) continue;
         p->waiting++;
         if (l->idx && l->idx < p->next_idx) p->next_idx = l->idx;

@@ -214,8 +214,7 @@ static bool has_default_name(const struct walk *w, const char *name, const char 
 }
 
 static const char *recorded_owner(const struct walk *w, const char *volume) {
-    const Orlop__DataEntry *e;
-    for (size_t i = 0; (e = rows_next(&w->state->data_records, &i));)
+    map_each (const Orlop__DataEntry, e, &w->state->data_records)
         if (str_eq(e->name, volume)) return e->app;
     return NULL;
 }

@@ -25,13 +25,10 @@ typedef size_t (*measure_cb)(const struct state *s, const struct spec *p);
 
 static size_t sum_revisions(const struct app *a, measure_cb of) {
     size_t n = of(a->state, app_history_at(a, 0));
-    void *value;
     for (size_t i = 0; i < a->release.n_variants; i++) n += of(a->state, a->release.variants[i]);
     for (size_t i = 0; i < a->n_history; i++) n += of(a->state, a->history[i]);
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        const struct service *svc = value;
+    map_each (const struct service, svc, &a->services)
         if (svc->oneoff) n += of(a->state, svc->oneoff);
-    }
     return n;
 }
 
@@ -81,9 +78,7 @@ static int check_stored_bytes(const struct state *s, const char *tenant, size_t 
     if (s->admitted || s->rules < RULES_BYTES_OF_APPS || more <= room) return 0;
     if (!*tenant && fits_cluster_total(s, more - room)) return 0;
     size_t own = more - room, tenants = own, all = own;
-    void *value;
-    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
-        const struct app *one = value;
+    map_each (const struct app, one, &s->apps) {
         size_t n = bytes_of(one);
         all += n;
         if (*one->spec->app->tenant) tenants += n;
@@ -151,9 +146,7 @@ int quota_bytes_check_memory(const struct state *s, const struct quota_nodes *q,
            room = q->oneoff ? 0 : freed_bytes(q->app, spec_memory_bytes);
     size_t own = more, all = more;
     if (!*tenant) return 0;
-    void *value;
-    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
-        const struct app *a = value;
+    map_each (const struct app, a, &s->apps) {
         size_t n = *a->spec->app->tenant ? sum_revisions(a, spec_memory_bytes) : 0;
         all += n;
         if (str_eq(a->spec->app->tenant, tenant)) own += n;
@@ -170,9 +163,7 @@ int quota_bytes_check_memory(const struct state *s, const struct quota_nodes *q,
 
 size_t quota_bytes_job_runs_left(const struct state *s, const char *tenant) {
     size_t own = 0, each = 0;
-    void *value;
-    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
-        const struct app *a = value;
+    map_each (const struct app, a, &s->apps) {
         if (!str_eq(a->spec->app->tenant, tenant)) continue;
         own += sum_revisions(a, spec_memory_bytes);
         if (a->spec->has_jobs)

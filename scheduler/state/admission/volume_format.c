@@ -43,14 +43,9 @@ static int record_uses(struct uses *all, const struct task *t) {
 }
 
 static int record_app_uses(struct uses *all, const struct app *a) {
-    void *value;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        const struct service *svc = value;
-        list_each (it, &svc->tasks) {
-            const struct task *t = list_entry(it, struct task, service_link);
+    map_each (const struct service, svc, &a->services)
+        list_each_entry (const struct task, t, &svc->tasks, service_link)
             if (t->node && rule_started(t) && record_uses(all, t) < 0) return -ENOMEM;
-        }
-    }
     return 0;
 }
 
@@ -106,8 +101,7 @@ static bool hands_over_anonymous_volumes(const struct task *t) {
 
 static int check_anonymous_volume_format(const struct service *svc, const Orlop__Service *d,
                                          struct err *why) {
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link) {
         if (hands_over_anonymous_volumes(t) && microvm_wanted(t->def->def) != microvm_wanted(d))
             return err_say(
                 why, -EEXIST,
@@ -136,13 +130,10 @@ static bool has_microvm_task(const struct app *a) {
 
 /* Without a micro-VM on either side, all volumes are directories, and their uses need not be collected. */
 static bool involves_microvms(const struct state *s, const Orlop__App *app) {
-    void *value;
     for (size_t i = 0; i < app->n_services; i++)
         if (microvm_wanted(app->services[i])) return true;
-    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
-        const struct app *a = value;
+    map_each (const struct app, a, &s->apps)
         if (str_eq(a->spec->app->tenant, app->tenant) && has_microvm_task(a)) return true;
-    }
     return false;
 }
 
@@ -152,15 +143,12 @@ int volume_format_admit(const struct state *s, const Orlop__AppApplyRequest *r, 
     const char *app = state_app_key(s, r->app, key);
     struct uses all = {.arena = &arena};
     struct map volumes = {0};
-    void *value;
     int e = 0;
     for (size_t i = 0; !e && i < r->app->n_volumes; i++)
         e = map_set(&volumes, r->app->volumes[i]->key, r->app->volumes[i]);
     const bool needs_uses = r->app->n_volumes && involves_microvms(s, r->app);
-    for (size_t i = 0; !e && needs_uses && map_next(&s->apps, &i, NULL, &value);) {
-        const struct app *a = value;
+    map_each_while (!e && needs_uses, const struct app, a, &s->apps)
         if (str_eq(a->spec->app->tenant, r->app->tenant)) e = record_app_uses(&all, a);
-    }
     for (size_t i = 0; !e && i < r->app->n_services; i++) {
         const Orlop__Service *d = r->app->services[i];
         const struct service *svc = state_service(s, app, d->name);

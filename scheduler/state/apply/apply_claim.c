@@ -21,8 +21,7 @@ static int check_victims(const struct claimant *c, const struct task *t, const s
                          const Orlop__EntryTaskClaim *e, struct err *why) {
     struct node then = rule_node_without_own_claim(n, t);
     size_t found = 0;
-    list_each (it, &n->tasks) {
-        const struct task *o = list_entry(it, struct task, node_link);
+    list_each_entry (const struct task, o, &n->tasks, node_link) {
         bool taken = is_listed_victim(e, o) && preemption_may_take(c, o);
         found += taken;
         if (!taken && !preemption_is_leaving(c, o)) continue;

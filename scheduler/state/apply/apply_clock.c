@@ -11,10 +11,8 @@ static void clamp(const struct state *s, int64_t *ms) {
 }
 
 static void clamp_app(const struct state *s, struct app *a) {
-    void *value;
     clamp(s, &a->updated_ms);
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        struct service *svc = value;
+    map_each (struct service, svc, &a->services) {
         clamp(s, &svc->update.since_ms);
         clamp(s, &svc->scale.step_ms);
     }

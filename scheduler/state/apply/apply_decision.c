@@ -69,20 +69,15 @@ static bool may_have_passed(const struct service *svc) {
 
 static int accept_candidate(struct app *a, struct err *why) {
     struct spec *p = a->release.candidate->manifest;
-    void *value;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        const struct service *svc = value;
+    map_each (const struct service, svc, &a->services)
         if (trial_decides(svc) && !may_have_passed(svc))
             return err_say(why, -ECANCELED, "the trial of %s is not over", svc->name);
-    }
     int r = apply_check_switch(a, p, why);
     if (r < 0) return r;
 
     candidate_set_accepted(a, p);
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        struct service *svc = value;
+    map_each (struct service, svc, &a->services)
         if (svc->trial) end_trial(svc);
-    }
     candidate_end(a);
 
     const struct install how = {.keeps_stopped = true, .switch_service = accept_service};
@@ -111,11 +106,8 @@ static int join_services(struct app *a, const struct map *services) {
         announce_decision(a, "cannot be reverted any more", why.text);
     }
 
-    void *value;
-    for (size_t i = 0; map_next(joined, &i, NULL, &value);) {
-        struct service *svc = value;
+    map_each (struct service, svc, joined)
         if (svc->trial) end_trial(svc);
-    }
     app_history_trim(a);
     apply__update_quota_usage(a);
     return 0;
@@ -124,11 +116,8 @@ static int join_services(struct app *a, const struct map *services) {
 static int join_passed_services(struct app *a) {
     struct map passed = {0};
     int r = 0;
-    void *value;
-    for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &value);) {
-        struct service *svc = value;
+    map_each_while (!r, struct service, svc, &a->services)
         if (trial_must_join(svc, a->state->now_ms)) r = map_set(&passed, svc->name, svc);
-    }
 
     if (!r && map_len(&passed)) r = join_services(a, &passed);
     map_fini(&passed);
@@ -175,8 +164,7 @@ static bool explain(const struct service *svc, const struct rejection *x,
 }
 
 static bool uses_retired_network(const struct service *svc) {
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link) {
         for (size_t i = 0; rule_lives(t) && i < t->n_addresses; i++) {
             const struct network *n = state_network(svc->app->state, t->addresses[i].network);
             if (n && n->retired) return true;
@@ -249,13 +237,10 @@ static int return_one_shot(const struct service_change *c, const struct rejectio
  * Returns 0 if its containers have not released their resources, which are accounted to their own definition. */
 static int keep_completed(const struct service_change *c) {
     struct service *svc = c->svc;
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link)
         if (!t->newer && (t->holds || t->status.state != ORLOP__TASK_STATE__COMPLETE)) return 0;
-    }
 
-    list_each (it, &svc->tasks) {
-        struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (struct task, t, &svc->tasks, service_link) {
         if (t->newer) continue;
         if (task__set_addresses(t, NULL, 0) < 0) return -ENOMEM;
         state__set_task_spec(t, svc->app->spec);
@@ -307,9 +292,7 @@ static int drop_candidate(struct app *a, const struct rejection *x) {
 /* The candidate cannot be dropped yet, but its containers need not serve until then. */
 static int return_updates_early(struct app *a, const struct rejection *x) {
     int r = 0;
-    void *value;
-    for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &value);) {
-        struct service *svc = value;
+    map_each_while (!r, struct service, svc, &a->services) {
         if (svc->update.phase != ORLOP__UPDATE_PHASE__UPDATE_ROLLING) continue;
         if (!str_eq(svc->name, x->service) && trial_is_changing_data(svc, a->state->now_ms))
             continue;
@@ -322,12 +305,9 @@ static int return_updates_early(struct app *a, const struct rejection *x) {
 }
 
 static bool other_service_changes_data(const struct app *a, const char *failed) {
-    void *value;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        const struct service *svc = value;
+    map_each (const struct service, svc, &a->services)
         if (!str_eq(svc->name, failed) && trial_is_changing_data(svc, a->state->now_ms))
             return true;
-    }
     return false;
 }
 
@@ -351,11 +331,8 @@ int apply__reject_candidate(struct app *a, const char *service, const char *reas
 }
 
 void apply__fail_restored_candidates(struct state *s) {
-    void *value;
-    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
-        struct app *a = value;
+    map_each (struct app, a, &s->apps)
         if (a->release.candidate) mark_failed(a, "", "the cluster was restored during its rollout");
-    }
 }
 
 /* --- the log entry --------------------------------------------------------------------------- */

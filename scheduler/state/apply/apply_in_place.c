@@ -195,8 +195,7 @@ static int check_live_update_allowed(const struct state *s, const struct task *t
 static int check_service(const struct state *s, const struct service *svc, const struct spec *p,
                          struct err *why) {
     const struct spec_service *def = spec_find(p, svc->name);
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link) {
         size_t n = 0, m = 0;
         bool stays_down = t->newer || rule_over(t) || slots_has(&svc->resting, t->slot);
         bool live = keeps_running(t) || is_restarting(s, t);
@@ -219,15 +218,13 @@ static int check_service(const struct state *s, const struct service *svc, const
 int apply__check_in_place(const struct state *s, const struct app *a, const struct spec *p,
                           const Orlop__AppApplyRequest *r, struct err *why) {
     uint64_t now = a && !a->removing ? state_revision(a) : 0;
-    void *svc;
     int e = 0;
     if (r->has_revision && r->revision != now)
         return err_say(why, -EBUSY, "app %s was changed by another request; retry", p->app->name);
     if (r->in_place || r->create) e = release_check_no_candidate(a, why);
     if (e < 0 || !r->in_place) return e;
     if (!now) return err_say(why, -ENOENT, "there is no app %s", p->app->name);
-    for (size_t i = 0; !e && map_next(&a->services, &i, NULL, &svc);)
-        e = check_service(s, svc, p, why);
+    map_each_while (!e, struct service, svc, &a->services) e = check_service(s, svc, p, why);
     return e;
 }
 
@@ -242,17 +239,13 @@ static int update_task(struct state *s, struct task *t, struct spec *p) {
 }
 
 int apply__update_tasks_in_place(struct state *s, struct app *a) {
-    void *value;
     int r = 0;
-    for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &value);) {
-        struct service *svc = value;
+    map_each_while (!r, struct service, svc, &a->services) {
         net_unreserve(s, svc); /* a failed update reserved the old revision's addresses */
         update_end(svc);
         if (!svc->removed) r = net_reserve(s, svc);
-        list_each (it, &svc->tasks) {
-            struct task *t = list_entry(it, struct task, service_link);
+        list_each_entry (struct task, t, &svc->tasks, service_link)
             if (!r && !t->newer) r = update_task(s, t, a->spec);
-        }
         if (!r) r = net_settle_vips(s, svc);
     }
     return r;

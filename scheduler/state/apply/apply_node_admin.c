@@ -69,8 +69,7 @@ int apply__node_mode(struct state *s, const Orlop__NodeModeRequest *r, struct er
 static const struct task *find_pinned_task(const struct node *n,
                                            char what[static LOCALITY_TEXT_MAX]) {
     const struct task *first = NULL; /* lowest ID: list order differs between schedulers */
-    list_each (it, &n->tasks) {
-        const struct task *t = list_entry(it, struct task, node_link);
+    list_each_entry (const struct task, t, &n->tasks, node_link) {
         if (first && strcmp(first->id, t->id) < 0) continue;
         if (rule_lives(t) && !spec_is_global(t->def) && data_pins_task(t, NULL)) first = t;
     }

@@ -85,9 +85,7 @@ static void add_extra_ports(struct ports *x, const struct app *a, bool oneoffs_o
     for (size_t i = 1; !oneoffs_only && (claim = release_claim(a, i)); i++)
         index_spec_ports(x, claim);
 
-    void *value;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        const struct service *svc = value;
+    map_each (const struct service, svc, &a->services) {
         const struct spec *p = svc->oneoff ? svc->oneoff : svc->update.good;
         if (svc->oneoff ? rule_oneoff_over(svc) : oneoffs_only) continue;
         const struct spec_service *def = p ? spec_find(p, svc->name) : NULL;
@@ -112,12 +110,10 @@ static bool is_oneoff_spec(const struct spec *p) {
 /* Returns 0 or -ENOMEM. Call ports_fini in either case. */
 static int ports_init(struct ports *x, const struct state *s, const struct spec *own,
                       bool resting) {
-    void *value;
     *x = (struct ports){.s = s, .own = own};
     arena_init(&x->arena, SIZE_MAX / 2); /* bounded by the state's size */
     index_spec_ports(x, own);
-    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
-        const struct app *a = value;
+    map_each (const struct app, a, &s->apps) {
         if (a->removing) continue;
         bool same = is_same_app(a->spec->app, own->app); /* the app being updated */
         if (same && !a->owner.set && s->rules >= RULES_PORTS_OF_OTHERS) x->kept = a->spec;

@@ -33,11 +33,8 @@ bool apply__is_deployed(const struct app *a, const struct spec *p,
         return false;
 
     /* A deployment also clears the record of a failed update. */
-    void *value;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        const struct service *svc = value;
+    map_each (const struct service, svc, &a->services)
         if (update_has_failed(svc) && partial_selects(r, svc->name)) return false;
-    }
     return true;
 }
 

@@ -66,8 +66,7 @@ static int switch_to_renamed_revision(struct state *s, struct app *a, struct ser
                                       struct spec *p) {
     struct spec *old = a->spec;
     const struct spec_service *before = spec_find(old, svc->name);
-    list_each (it, &svc->tasks) {
-        struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (struct task, t, &svc->tasks, service_link) {
         if (!str_eq(t->def->hash, before->hash)) continue;
         state__set_task_spec(t, p);
         state__touch_task(s, t);

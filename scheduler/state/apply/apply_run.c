@@ -55,10 +55,9 @@ static void keep_own_ports(Orlop__App *app, const char *service) {
 /* A one-off that mounts the volumes of a standby group must stop with that group. */
 static void inherit_lease(const struct app *a, const Orlop__App *app, Orlop__Service *oneoff) {
     struct standby_group g;
-    void *svc;
     oneoff->standby = NULL;
     standby_set_lease(oneoff, NULL);
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &svc);) {
+    map_each (struct service, svc, &a->services) {
         const struct spec_service *owner = standby_owner_def(svc);
         if (owner && standby_group(owner->app, owner->def, &g) &&
             standby_service_uses_group_volume(&g, app, oneoff))

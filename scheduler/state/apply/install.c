@@ -55,8 +55,7 @@ static void renew_stranded(struct state *s, struct service *svc) {
     if (s->rules < RULES_NETWORK_RETURNS || state_spec_of(svc) != svc->app->spec ||
         rule_is_oneshot(svc))
         return;
-    list_each (it, &svc->tasks) {
-        struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (struct task, t, &svc->tasks, service_link) {
         for (size_t i = 0; i < t->n_addresses && rule_lives(t); i++) {
             const struct network *n = state_network(s, t->addresses[i].network);
             if (n && n->retired && n->app == svc->app && rule_current(t)) t->renew = true;
@@ -105,9 +104,7 @@ static int take_service(struct state *s, struct app *a, struct spec *old,
 
 static int drop_services(struct state *s, struct app *a, struct spec *old,
                          const struct install *how) {
-    void *value;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        struct service *svc = value;
+    map_each (struct service, svc, &a->services) {
         if (svc->oneoff || spec_find(a->spec, svc->name)) continue;
         if (!svc->removed) state__bump(&svc->mod, &svc->mod_before, s->applied_idx);
         svc->removed = true;
@@ -121,12 +118,9 @@ static int drop_services(struct state *s, struct app *a, struct spec *old,
 
 /* A removal is taken back: wanted again, they would run a second time. */
 static int drop_oneoffs(struct state *s, struct app *a) {
-    void *value;
     int r = 0;
-    for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &value);) {
-        struct service *svc = value;
+    map_each_while (!r, struct service, svc, &a->services)
         if (svc->oneoff && !svc->removed) r = apply__drop_oneoff(s, svc);
-    }
     return r;
 }
 
@@ -153,8 +147,7 @@ static void keep_volumes(struct state *s, const struct app *a) {
 
 /* A network is kept when its MTU changes, so the nodes must be sent it again. */
 static void touch_changed_mtus(struct state *s, struct app *a, const struct spec *old) {
-    list_each (it, &a->networks) {
-        struct network *n = list_entry(it, struct network, app_link);
+    list_each_entry (struct network, n, &a->networks, app_link) {
         const Orlop__Network *was = spec_network(old, n->key), *is = spec_network(a->spec, n->key);
         if (was && is && was->mtu != is->mtu) state__touch_network(s, n);
     }
@@ -163,8 +156,7 @@ static void touch_changed_mtus(struct state *s, struct app *a, const struct spec
 static int replace_manifest(struct app *a, struct spec *p, const struct install *how) {
     struct state *s = a->state;
     struct spec *old = a->spec;
-    void *svc;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &svc);) net_unreserve(s, svc);
+    map_each (struct service, svc, &a->services) net_unreserve(s, svc);
 
     a->spec = spec_ref(p);
     derived_index_container_names(a, p);
@@ -217,9 +209,7 @@ int install_manifest(struct app *a, struct spec *p, const struct install *how) {
     if (!r) r = cancel_removal(s, a);
     if (!r) r = drop_services(s, a, old, how);
 
-    void *svc;
-    for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &svc);)
-        r = apply__prune_unwanted(s, svc);
+    map_each_while (!r, struct service, svc, &a->services) r = apply__prune_unwanted(s, svc);
     spec_unref(old);
     app_history_trim(a);
     return r < 0 ? -ENOMEM : 0; /* the checks have ruled out other errors */

@@ -128,11 +128,8 @@ int apply__create_without_start(struct state *s, struct app *a, const Orlop__App
 }
 
 int apply__stop_timeout(struct state *s, struct app *a, const Orlop__AppApplyRequest *r) {
-    void *value;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        struct service *svc = value;
-        list_each (it, &svc->tasks) {
-            struct task *t = list_entry(it, struct task, service_link);
+    map_each (struct service, svc, &a->services) {
+        list_each_entry (struct task, t, &svc->tasks, service_link) {
             if (rule_final(t) || (rule_current(t) && !svc->removed)) continue;
             if (life_set_stop_timeout(s, t, true, r->timeout_ms) < 0) return -ENOMEM;
         }
@@ -142,11 +139,8 @@ int apply__stop_timeout(struct state *s, struct app *a, const Orlop__AppApplyReq
 
 /* Includes finished tasks, because the node keeps their anonymous volumes for the successor. */
 int apply__renew_anonymous_volumes(struct state *s, struct app *a) {
-    void *value;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        struct service *svc = value;
-        list_each (it, &svc->tasks) {
-            struct task *t = list_entry(it, struct task, service_link);
+    map_each (struct service, svc, &a->services) {
+        list_each_entry (struct task, t, &svc->tasks, service_link) {
             if (rule_current(t) || svc->removed || t->more->orders.renew_volumes ||
                 data_outlives_task(t))
                 continue;

@@ -14,11 +14,8 @@ bool leftovers_is_task_on_dead_node(const struct task *t) {
 
 const struct node *leftovers_node_if_only_leftovers(const struct app *a) {
     const struct node *n = NULL;
-    void *value;
-    for (size_t i = 0; a->removing && map_next(&a->services, &i, NULL, &value);) {
-        const struct service *svc = value;
-        list_each (it, &svc->tasks) {
-            const struct task *t = list_entry(it, struct task, service_link);
+    map_each_while (a->removing, const struct service, svc, &a->services) {
+        list_each_entry (const struct task, t, &svc->tasks, service_link) {
             if (!leftovers_is_task_on_dead_node(t)) return NULL;
             if (!n || t->node->number < n->number) n = t->node; /* the same on every scheduler */
         }
@@ -37,12 +34,9 @@ const struct app *leftovers_visible_app(const struct state *s, const char *name)
 }
 
 void leftovers_clear_completions(struct app *a) {
-    void *value;
-    for (size_t i = 0; a->removing && map_next(&a->services, &i, NULL, &value);) {
-        struct service *svc = value;
+    map_each_while (a->removing, struct service, svc, &a->services) {
         bool runs_again = state_version_at_least(svc, RULES_DEAD_NODES);
-        list_each (it, &svc->tasks) {
-            const struct task *t = list_entry(it, struct task, service_link);
+        list_each_entry (const struct task, t, &svc->tasks, service_link) {
             if (t->status.state == ORLOP__TASK_STATE__COMPLETE &&
                 !leftovers_is_task_on_dead_node(t))
                 runs_again = false;

@@ -54,17 +54,15 @@ int data_apps_keep_removed_manifest(struct state *s, const Orlop__App *app) {
 }
 
 bool data_apps_needs_manifest_kept(const struct state *s, const char *app) {
-    const Orlop__DataEntry *e;
-    for (size_t i = 0; s->backups && (e = rows_next(&s->data_records, &i));)
+    map_each_while (s->backups, const Orlop__DataEntry, e, &s->data_records)
         if (str_eq(e->app, app)) return true;
     return false;
 }
 
 void data_apps_prune(struct state *s) {
-    const Orlop__DataEntry *e;
     const char *name;
     void *row;
-    for (size_t i = 0; map_len(&s->data_apps) && (e = rows_next(&s->data_records, &i));)
+    map_each_while (map_len(&s->data_apps), const Orlop__DataEntry, e, &s->data_records)
         if ((row = map_get(&s->data_apps, e->app))) row_usage(row)->users++;
     for (size_t i = 0; map_next(&s->data_apps, &i, &name, &row);) {
         const Orlop__Swap *w =

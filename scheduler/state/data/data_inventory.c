@@ -239,17 +239,13 @@ void data__on_task_status(struct task *t, const Orlop__TaskStatus *st) {
 
 void data__disk_lost(struct node *n) {
     if (n->state->rules < RULES_TASK_DATA) return;
-    list_each (it, &n->tasks) {
-        struct task *t = list_entry(it, struct task, node_link);
+    list_each_entry (struct task, t, &n->tasks, node_link)
         t->anonymous_released = t->disk_released = true;
-    }
 }
 
 /* An older scheduler has dropped `anonymous_unchanged` from the reports, so E has the leader's values. */
 void data__init_on_version_upgrade(struct state *s, const Orlop__EntryRules *e) {
-    void *value;
-    for (size_t i = 0; map_next(&s->tasks, &i, NULL, &value);) {
-        struct task *t = value;
+    map_each (struct task, t, &s->tasks) {
         t->status.anonymous_unchanged = false;
         if (!t->status.anonymous) continue;
         release_predecessor_volumes(t);

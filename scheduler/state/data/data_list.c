@@ -180,9 +180,7 @@ static int rank_as_backup_owner(const struct app *a, const char *volume) {
 const struct app *data_volume_backup_owner(const struct state *s, const char *volume) {
     const struct app *owner = NULL;
     int best = -1;
-    void *value;
-    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
-        const struct app *a = value;
+    map_each (const struct app, a, &s->apps) {
         if (a->removing || !volname_is_used_by_app(a, volume)) continue;
         const int rank = rank_as_backup_owner(a, volume);
         if (rank <= best) continue;
@@ -301,8 +299,7 @@ static void collect_task_data(struct collector *c, const struct task *t, Orlop__
 /* Includes removed containers that are still stopping, such as on a node that is down. */
 static void collect_unsaved(struct collector *c, const struct service *svc) {
     const uint32_t replicas = rule_replicas(svc);
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link) {
         const bool removed = t->forget || t->slot > replicas;
         const unsigned parts = removed || t->unsaved ? unsaved_data_kinds_of_task(t, removed) : 0;
         if (!parts) continue;
@@ -323,8 +320,7 @@ static void collect_service(struct collector *c, const struct service *svc) {
     char what[LOCALITY_TEXT_MAX];
     bool placed = false;
     if (!def) return;
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link) {
         if (!t->node) continue;
         if (data_in_task(t)) collect_task_data(c, t, entry_of_service(svc, def, t->node));
         if (svc->oneoff || !is_last_placed(t)) continue;
@@ -376,13 +372,12 @@ static void collect_apps(struct collector *c) {
 /* --- the list --- */
 
 static void collect_records(struct collector *c) {
-    const Orlop__DataEntry *e;
-    for (size_t i = 0; (e = rows_next(&c->s->data_records, &i));) {
+    map_each (const Orlop__DataEntry, e, &c->s->data_records) {
         if (e->kind != DATA_KIND(VOLUME) && !data_deployed_app(c->s, e->app))
             add_entry_if_selected(c, *e);
         if (e->kind == DATA_KIND(VOLUME) && e->per_node) collect_volume(c, *e);
     }
-    for (size_t i = 0; (e = rows_next(&c->s->data_diverged, &i));) {
+    map_each (const Orlop__DataEntry, e, &c->s->data_diverged) {
         const struct node *n = state_node(c->s, e->node);
         Orlop__DataEntry copy = *e;
         copy.node_away = n && !n->up && n->down_ms <= e->since_unix_ms;

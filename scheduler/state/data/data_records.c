@@ -34,8 +34,7 @@ const Orlop__DataEntry *data_records_diverged_volume(const struct state *s, cons
 
 const struct node *data_records_bind_node(const struct state *s, const char *app,
                                           const char *path) {
-    const Orlop__DataEntry *e;
-    for (size_t i = 0; (e = rows_next(&s->data_records, &i));)
+    map_each (const Orlop__DataEntry, e, &s->data_records)
         if (e->kind != DATA_KIND(VOLUME) && str_eq(e->app, app) && subpath_of(e->name, path))
             return state_node(s, e->node);
     return NULL;
@@ -71,10 +70,9 @@ int data_records_add_global(struct state *s, const char *volume, const struct no
 
 static void remove_unneeded_project_files(struct state *s, const char *app) {
     char key[DATA_KEY_MAX];
-    const Orlop__DataEntry *e;
-    for (size_t i = 0; (e = rows_next(&s->data_records, &i));)
+    map_each (const Orlop__DataEntry, e, &s->data_records)
         if (e->kind != DATA_KIND(PROJECT_FILE) && str_eq(e->app, app)) return;
-    for (size_t i = 0; (e = rows_next(&s->data_records, &i));)
+    map_each (const Orlop__DataEntry, e, &s->data_records)
         if (str_eq(e->app, app)) row_free(map_del(&s->data_records, data_key(e, key)));
 }
 
@@ -89,10 +87,9 @@ static void remove_record(struct state *s, const Orlop__DataEntry *e) {
 void data_records_remove(struct state *s,
                          bool (*matches)(const Orlop__DataEntry *e, const void *ctx),
                          const void *ctx) {
-    const Orlop__DataEntry *e;
-    for (size_t i = 0; (e = rows_next(&s->data_records, &i));)
+    map_each (const Orlop__DataEntry, e, &s->data_records)
         if (matches(e, ctx)) remove_record(s, e);
-    for (size_t i = 0; (e = rows_next(&s->data_diverged, &i));)
+    map_each (const Orlop__DataEntry, e, &s->data_diverged)
         if (matches(e, ctx)) remove_record(s, e);
     data_apps_prune(s);
 }
@@ -114,8 +111,7 @@ void data_records_forget_volume(struct state *s, const char *volume, const char 
 /* --- losses --- */
 
 const Orlop__DataEntry *data_records_find_loss(const struct state *s) {
-    const Orlop__DataEntry *e;
-    for (size_t i = 0; (e = rows_next(&s->data_diverged, &i));)
+    map_each (const Orlop__DataEntry, e, &s->data_diverged)
         if (data_is_loss(e)) return e;
     return NULL;
 }
@@ -192,8 +188,7 @@ const char *data_records_cloned_subpath(const struct state *s, const char *app,
     const char *mounted = a ? mounted_subpath(a->spec, volume) : NULL;
     if (mounted) return mounted;
 
-    const Orlop__DataEntry *e;
-    for (size_t i = 0; (e = rows_next(&s->data_records, &i));)
+    map_each (const Orlop__DataEntry, e, &s->data_records)
         if (is_volume_named(e, volume)) return e->subpath;
     return "";
 }
@@ -232,8 +227,7 @@ static bool swap_item_overwrites_entry(const Orlop__SwapFill *f, const Orlop__Da
 }
 
 int data_records_check_swap(const struct state *s, const Orlop__Swap *w, struct err *why) {
-    const Orlop__DataEntry *e;
-    for (size_t i = 0; (e = rows_next(&s->data_diverged, &i));)
+    map_each (const Orlop__DataEntry, e, &s->data_diverged)
         for (size_t k = 0; k < w->n_fills; k++)
             if (!e->lost && str_eq(w->fills[k]->node, e->node) &&
                 swap_item_overwrites_entry(w->fills[k], e))
@@ -322,9 +316,8 @@ static bool is_saved_before(const Orlop__Snap *snap, int64_t time_ms) {
 }
 
 void data_records_swap_begun(struct state *s, const Orlop__Swap *w, const Orlop__Snap *source) {
-    Orlop__DataEntry *e;
     if (!source || w->kind != ORLOP__SWAP__KIND__ROLLBACK) return;
-    for (size_t i = 0; (e = rows_next(&s->data_diverged, &i));)
+    map_each (Orlop__DataEntry, e, &s->data_diverged)
         if (swap_replaces_loss(w, e))
             e->swap = is_saved_before(source, e->since_unix_ms) ? w->id : 0;
 }

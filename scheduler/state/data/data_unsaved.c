@@ -91,10 +91,8 @@ void unsaved__release(struct task *t, unsigned parts) {
 }
 
 void unsaved__cancel_data_removal(struct service *svc) {
-    list_each (it, &svc->tasks) {
-        struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (struct task, t, &svc->tasks, service_link)
         if (rule_lives(t)) t->anonymous_released = t->disk_released = false;
-    }
 }
 
 int unsaved__set(struct state *s, struct task *t, bool unsaved) {

@@ -31,9 +31,8 @@ int removed_clones_put(struct state *s, const Orlop__RemovedClone *m) {
 int removed_clones_check_room(const struct state *s, const struct app *a, struct err *why) {
     if (a->removing || !removed_clones_original_of(s, a->name)) return 0;
 
-    const Orlop__RemovedClone *m;
     size_t n = 0;
-    for (size_t i = 0; (m = rows_next(&s->removed_clones, &i));)
+    map_each (const Orlop__RemovedClone, m, &s->removed_clones)
         n += str_eq(tenant_of(m->app).name, a->owner.name) && !str_eq(m->app, a->name);
     if (n < REMOVED_CLONES_MAX) return 0;
 
@@ -57,7 +56,6 @@ void removed_clones_forget(struct state *s, const char *app) {
 }
 
 void removed_clones_forget_tenant(struct state *s, const char *tenant) {
-    const Orlop__RemovedClone *m;
-    for (size_t i = 0; (m = rows_next(&s->removed_clones, &i));)
+    map_each (const Orlop__RemovedClone, m, &s->removed_clones)
         if (str_eq(tenant_of(m->app).name, tenant)) removed_clones_forget(s, m->app);
 }

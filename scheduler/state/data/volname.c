@@ -179,13 +179,11 @@ static bool is_in_last_good_spec(const struct service *svc, const char *name, ui
 
 static bool app_uses_volume(const struct app *a, const char *volume, uint64_t hash) {
     const struct spec *seen = NULL; /* services often share a rollback revision */
-    void *value;
     if (a->owner.set && !tenant_same(a->name, volume)) return false;
     const struct spec *p;
     for (size_t i = 0; (p = release_claim(a, i)); i++)
         if (spec_declares_volume(p, volume, hash)) return true;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        const struct service *svc = value;
+    map_each (const struct service, svc, &a->services) {
         if (svc->update.good && svc->update.good != seen) {
             if (is_in_last_good_spec(svc, volume, hash)) return true;
             if (!is_tracked_for_quota(a)) seen = svc->update.good;
@@ -201,16 +199,11 @@ bool volname_is_used_by_app(const struct app *a, const char *volume) {
 
 /* A is removed, apart from tasks on dead nodes that do not mount VOLUME. */
 static bool has_released(const struct app *a, const char *volume) {
-    void *value;
     if (!a->removing || a->remove_volumes || !a->n_tasks || a->state->rules < RULES_DEAD_NODES)
         return false;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        const struct service *svc = value;
-        list_each (it, &svc->tasks) {
-            const struct task *t = list_entry(it, struct task, service_link);
+    map_each (const struct service, svc, &a->services)
+        list_each_entry (const struct task, t, &svc->tasks, service_link)
             if (!t->node || t->node->up || volname_is_mounted_by_task(t, volume)) return false;
-        }
-    }
     return true;
 }
 
@@ -228,11 +221,9 @@ const struct app *volname_user(const struct state *s, const char *volume, const 
 }
 
 int volname_collect_old_running_specs(const struct app *a, struct index *ret) {
-    list_each (at, &a->state->services_changed) {
-        const struct service *svc = list_entry(at, struct service, changed);
+    list_each_entry (const struct service, svc, &a->state->services_changed, changed) {
         if (!tenant_same(a->name, svc->app->name)) continue;
-        list_each (it, &svc->tasks) {
-            struct task *t = list_entry(it, struct task, service_link);
+        list_each_entry (struct task, t, &svc->tasks, service_link) {
             if (!t->holds || !t->node->up || t->spec == state_newest_spec(svc)) continue;
             if (index_set(ret, (uintptr_t) t->spec, t) < 0) return -ENOMEM;
         }

@@ -18,11 +18,9 @@ static int add_revision(struct volume_users *x, const struct app *a, const struc
 /* Adds every revision that volname_is_used_by_app() examines. */
 static int add_app(struct volume_users *x, const struct app *a) {
     const struct spec *p, *last_good = NULL;
-    void *value;
     int r = 0;
     for (size_t i = 0; !r && (p = release_claim(a, i)); i++) r = add_revision(x, a, p);
-    for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &value);) {
-        const struct service *svc = value;
+    map_each_while (!r, const struct service, svc, &a->services) {
         if (svc->update.good && svc->update.good != last_good)
             r = add_revision(x, a, last_good = svc->update.good);
         if (!r && svc->oneoff) r = add_revision(x, a, svc->oneoff);

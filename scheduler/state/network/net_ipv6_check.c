@@ -22,8 +22,7 @@ int net_ipv6_check_new(const struct state *s, const char *tenant, const Orlop__N
         return err_say(why, -ENOTSUP, "the cluster's state version did not support IPv6");
     if (*tenant) return check_tenant(s, tenant, def, why);
     if (!ipv6_network_parse(def->ipv6, &wanted)) return 0;
-    list_each (it, &s->networks_changed) {
-        const struct network *n = list_entry(it, struct network, changed);
+    list_each_entry (const struct network, n, &s->networks_changed, changed) {
         if (n->ipv6 && cidr_overlaps(&wanted.subnet, &n->ipv6->parsed.subnet))
             return err_say(
                 why, -EADDRINUSE, "subnet %s overlaps network %s%s", def->ipv6->subnet, n->name,

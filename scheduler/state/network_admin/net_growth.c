@@ -19,8 +19,7 @@ static bool is_vm_with_fixed_routes(const struct task *t, const struct network *
 static int check_no_vm_blocks_growth(const struct state *s, const struct network *n,
                                      struct err *why) {
     char name[STATE_NAME_MAX];
-    void *t;
-    for (size_t i = 0; map_next(&s->tasks, &i, NULL, &t);)
+    map_each (struct task, t, &s->tasks)
         if (is_vm_with_fixed_routes(t, n))
             return err_say(why, -EBUSY, "the IP routes of micro-VM %s cannot change while it runs",
                            state_task_name(t, name));

@@ -30,12 +30,10 @@ static bool spec_joins_external_network(const struct spec *p, const struct netwo
 }
 
 bool net_is_used(const struct network *n, const struct app *a) {
-    void *value;
     const struct spec *p;
     for (size_t i = 0; !a->removing && (p = release_claim(a, i)); i++)
         if (spec_joins_external_network(p, n)) return true;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        const struct service *svc = value;
+    map_each (const struct service, svc, &a->services) {
         if (svc->update.good && spec_joins_external_network(svc->update.good, n)) return true;
         for (size_t k = 0; k < svc->n_vips; k++)
             if (svc->vips[k].network == n->id)
@@ -53,11 +51,8 @@ const struct app *net_find_app_using(const struct state *s, const struct network
 }
 
 const struct app *net_find_undecided_user(const struct state *s, const struct network *n) {
-    void *value;
-    for (size_t i = 0; !n->retired && map_next(&s->apps, &i, NULL, &value);) {
-        const struct app *a = value;
+    map_each_while (!n->retired, const struct app, a, &s->apps)
         if (a != n->app && a->release.candidate && net_is_used(n, a)) return a;
-    }
     return NULL;
 }
 
@@ -81,10 +76,8 @@ static bool is_stopped(const struct service *svc) {
 /* Fails if anything but stopped standalone containers uses N. *RET_VIPS counts their references to it. */
 static int check_users(const struct state *s, const struct network *n, size_t *ret_vips,
                        struct err *why) {
-    void *value;
     *ret_vips = 0;
-    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
-        const struct app *a = value;
+    map_each (const struct app, a, &s->apps) {
         if (!net_is_used(n, a)) continue;
         const struct service *svc = standalone_container(a);
         const char *name = svc ? a->spec->app->services[0]->container_name : "";
@@ -214,10 +207,8 @@ int apply__network_create(struct state *s, const Orlop__NetworkCreateRequest *r,
 
 static struct network *find_standalone(const struct state *s, const char *tenant,
                                        const char *name) {
-    list_each (it, &s->standing) {
-        struct network *n = list_entry(it, struct network, app_link);
+    list_each_entry (struct network, n, &s->standing, app_link)
         if (str_eq(n->name, name) && str_eq(n->tenant, tenant)) return n;
-    }
     return NULL;
 }
 

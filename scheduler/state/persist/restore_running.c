@@ -85,10 +85,8 @@ static bool mounts_lost_shared_volume(const struct service *svc, const struct sp
 
 /* Deletes the backup's unfinished tasks in SLOT. Returns -EBUSY if one of them is still live. */
 static int empty_slot(struct running *r, struct service *svc, uint32_t slot) {
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link)
         if (t->slot == slot && map_get(&r->living, t->id)) return -EBUSY;
-    }
     for (struct list *it = svc->tasks.next, *next; it != &svc->tasks; it = next) {
         struct task *t = list_entry(it, struct task, service_link);
         next = it->next;

@@ -85,8 +85,7 @@ int rule_spec_fits(const struct node *n, const struct spec_service *def, struct 
 static uint32_t count_replicas_on_node(const struct service *svc, const struct node *n,
                                        const struct task **ret_last) {
     uint32_t here = 0;
-    list_each (it, &n->tasks) {
-        const struct task *t = list_entry(it, struct task, node_link);
+    list_each_entry (const struct task, t, &n->tasks, node_link) {
         if (t->service != svc || !t->holds || rule_final(t)) continue;
         if (!rule_settled(t) && replica_rules_of(t->service)->starts_first(t)) continue;
         *ret_last = t;
@@ -137,8 +136,7 @@ static bool has_unpublished(const struct service *svc, const Orlop__Port *port) 
 /* The task of another service on N that has PORT there; NULL: none. */
 static const struct task *find_port_holder(const struct node *n, const struct service *but,
                                            const Orlop__Port *port) {
-    list_each (it, &n->tasks) {
-        const struct task *t = list_entry(it, struct task, node_link);
+    list_each_entry (const struct task, t, &n->tasks, node_link) {
         if (t->service == but || !t->holds || rule_final(t)) continue;
         for (size_t i = 0; i < t->def->def->n_ports; i++) {
             const Orlop__Port *other = t->def->def->ports[i];

@@ -21,8 +21,7 @@ static void set_author(struct spec *p, const char *user) {
 bool app_history_has_never_worked(const struct service *svc, const struct spec_service *def) {
     if (svc->has_worked || svc->update.phase || def->once) return false;
     bool crashed = false;
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link) {
         if (t->newer || t->spec->revision == 1 || !spec_is_alike(t->def, def)) continue;
         const bool recovered =
             t->ready_ms && svc->app->state->now_ms >= t->ready_ms + UPDATE_CANARY_MS;
@@ -37,8 +36,7 @@ bool app_history_has_never_worked(const struct service *svc, const struct spec_s
 /* Whether the nodes could not create any container of DEF. */
 static bool has_never_started(const struct service *svc, const struct spec_service *def) {
     bool is_rejected = false;
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link) {
         if (t->newer || t->spec->revision == 1 || !spec_is_alike(t->def, def)) continue;
         is_rejected = t->status.state == ORLOP__TASK_STATE__REJECTED;
         if (!is_rejected) break;
@@ -161,9 +159,7 @@ static struct spec *revision_before_rollout(const struct app *a) {
     uint64_t revision = r->accepted == r->newest ? UINT64_MAX : r->accepted->revision;
 
     /* `scale`, or a deployment of other services, leaves a failed update on record. */
-    void *value;
-    for (size_t i = 0; r->accepted == r->newest && map_next(&a->services, &i, NULL, &value);) {
-        const struct service *svc = value;
+    map_each_while (r->accepted == r->newest, const struct service, svc, &a->services) {
         const struct spec *good = svc->update.good;
         if (good && good->revision < revision) revision = good->revision;
     }
@@ -411,8 +407,7 @@ int app_history_record_lost_logs(struct state *s, const struct node *n) {
     if (s->rules < RULES_LOG_SEARCH) return 0;
     for (size_t i = 0; !r && map_next(&s->apps, &i, NULL, &app);)
         if (app_history_has_logs_on(app, n)) r = record_lost_logs(app, n);
-    list_each (it, &n->tasks) {
-        const struct task *t = list_entry(it, struct task, node_link);
+    list_each_entry (const struct task, t, &n->tasks, node_link) {
         const Orlop__OneOff *oneoff = t->def->def->oneoff;
         const bool is_in_app_logs = !oneoff || oneoff->run; /* a replica, or a job run */
         if (!r && is_in_app_logs) r = record_lost_logs(t->service->app, n);
@@ -421,10 +416,8 @@ int app_history_record_lost_logs(struct state *s, const struct node *n) {
 }
 
 void app_history_forget_log_node(struct state *s, const struct node *n) {
-    void *value;
     if (s->rules < RULES_LOG_SEARCH) return;
-    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
-        struct app *a = value;
+    map_each (struct app, a, &s->apps) {
         size_t kept = 0;
         for (size_t k = 0; k < a->n_log_nodes; k++)
             if (a->log_nodes[k] != n->number) a->log_nodes[kept++] = a->log_nodes[k];

@@ -44,12 +44,9 @@ bool canary_is_superseded(const struct task *t) {
 }
 
 void canary_skip(struct app *a) {
-    void *value;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        struct service *svc = value;
+    map_each (struct service, svc, &a->services)
         if (svc->restarted_idx == a->state->applied_idx && awaits_promotion(svc))
             svc->update.promoted = true;
-    }
 }
 
 uint32_t canary_wanted_replicas(const struct service *svc) {
@@ -102,11 +99,9 @@ bool canary_can_be_spared(const struct task *t) {
     const struct wish wish = rule_desired(t->service);
     struct slots seen = {0};
     uint32_t ready = 0;
-    list_each (it, &t->service->tasks) {
-        const struct task *o = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, o, &t->service->tasks, service_link)
         ready +=
             o != t && rule_ready(o) && rule_desires(&wish, o->slot) && slots_add(&seen, o->slot);
-    }
     return !rule_ready(t) || ready + canary_wanted_replicas(t->service) >= rule_active(t->service);
 }
 

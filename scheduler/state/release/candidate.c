@@ -19,11 +19,7 @@ void candidate_end(struct app *a) {
     if (!a->release.candidate) return;
 
     mem_free(steal_ptr(&a->release.candidate));
-    void *value;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        struct service *svc = value;
-        svc->trial = TRIAL_NONE;
-    }
+    map_each (struct service, svc, &a->services) svc->trial = TRIAL_NONE;
 }
 
 void candidate_set_accepted(struct app *a, struct spec *p) {
@@ -31,9 +27,7 @@ void candidate_set_accepted(struct app *a, struct spec *p) {
     a->release.accepted = spec_ref(p);
     if (!before) return;
 
-    void *value;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        struct service *svc = value;
+    map_each (struct service, svc, &a->services) {
         const struct spec_service *def = state_def_in(p, svc);
         if (!def || !spec_has_alike(before, def)) svc->has_worked = false;
     }

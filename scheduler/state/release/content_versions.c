@@ -87,9 +87,7 @@ struct usage {
 };
 
 static void visit_references(struct usage *u, void (*visit)(struct usage *u, char **reference)) {
-    void *value;
-    for (size_t at = 0; map_next(&u->draft->services, &at, NULL, &value);) {
-        const Orlop__Service *def = value;
+    map_each (const Orlop__Service, def, &u->draft->services) {
         if (u->contents == &u->draft->configs) {
             for (size_t i = 0; i < def->n_configs; i++) visit(u, &def->configs[i]->source);
             continue;
@@ -127,11 +125,8 @@ static void simplify(struct draft *d, struct map *contents) {
     visit_references(&u, mark_used);
     visit_references(&u, return_to_key);
 
-    void *value;
-    for (size_t at = 0; map_next(contents, &at, NULL, &value);) {
-        const Orlop__Content *c = value;
+    map_each (const Orlop__Content, c, contents)
         if (*c->version_of && !map_get(&u.used, c->name)) map_del(contents, c->name);
-    }
     map_fini(&u.used);
 }
 

@@ -70,9 +70,7 @@ static void *take_values(struct map *m, struct arena *arena, size_t *ret_n) {
 }
 
 int draft_finish(struct draft *d, Orlop__App *ret) {
-    void *value;
-    for (size_t i = 0; map_next(&d->services, &i, NULL, &value);) {
-        const Orlop__Service *def = value;
+    map_each (const Orlop__Service, def, &d->services) {
         for (size_t k = 0; k < def->n_depends_on; k++)
             if (!map_get(&d->services, def->depends_on[k]->service))
                 def->depends_on[k]->optional = true;
@@ -161,9 +159,7 @@ const Orlop__Route *draft_find_route(const Orlop__Service *def, const Orlop__Rou
 }
 
 void draft_claim_routes(struct draft *d, const Orlop__Service *owner) {
-    void *value;
-    for (size_t i = 0; owner->n_routes && map_next(&d->services, &i, NULL, &value);) {
-        Orlop__Service *def = value;
+    map_each_while (owner->n_routes, Orlop__Service, def, &d->services) {
         size_t kept = 0;
         for (size_t k = 0; k < def->n_routes; k++)
             if (def == owner || !draft_find_route(owner, def->routes[k]))

@@ -103,12 +103,9 @@ static void put_service(struct join *x, const char *name, bool keeps_relations) 
 }
 
 static bool is_mounted(const struct draft *d, const char *volume) {
-    void *value;
-    for (size_t i = 0; map_next(&d->services, &i, NULL, &value);) {
-        const Orlop__Service *def = value;
+    map_each (const Orlop__Service, def, &d->services)
         for (size_t k = 0; k < def->n_mounts; k++)
             if (str_eq(def->mounts[k]->source, volume)) return true;
-    }
     return false;
 }
 

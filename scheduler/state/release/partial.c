@@ -35,10 +35,8 @@ int partial_share_contents(struct arena *arena, const struct strv *only, Orlop__
     if (!content_versions_exist(app)) return 0;
 
     struct draft d;
-    void *value;
     draft_init(&d, app, arena);
-    for (size_t i = 0; map_next(&d.services, &i, NULL, &value);) {
-        Orlop__Service *def = value;
+    map_each (Orlop__Service, def, &d.services) {
         if (strv_has(only, def->name)) continue;
         use_keys(app, only, "secret", &d.secrets, def->secrets, def->n_secrets);
         use_keys(app, only, "config", &d.configs, def->configs, def->n_configs);

@@ -225,8 +225,7 @@ bool trial_must_join(const struct service *svc, int64_t now_ms) {
 }
 
 static bool has_started_container(const struct service *svc) {
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link) {
         if (t->node && rule_lives(t) && !t->status.failures &&
             spec_has_alike(svc->app->spec, t->def))
             return true;

@@ -68,10 +68,8 @@ static bool is_database(const struct app *a, const struct spec *p, const char *n
 static bool is_serving(const struct app *a, const struct spec_service *def) {
     const struct service *svc = map_get(&a->services, def->def->name);
     if (!svc) return false;
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link)
         if (rule_serving(t) && spec_is_alike(t->def, def)) return true;
-    }
     return false;
 }
 

@@ -266,16 +266,12 @@ void cables_set(unsigned from, unsigned to, bool out) {
 void cables_died(void) {
     for (unsigned m = 0; m < SIM_MACHINES; m++) {
         struct bus_conn *ours = &conns[sim.machine][m], *theirs = &conns[m][sim.machine];
-        list_each (it, &ours->pipes) {
-            struct pipe *p = list_entry(it, struct pipe, link);
+        list_each_entry (struct pipe, p, &ours->pipes, link) {
             p->out.over = p->out.closed = true;
             break_pipe(p);
         }
         ours->up = ours->broken = ours->dialing = false;
-        list_each (it, &theirs->pipes) {
-            struct pipe *p = list_entry(it, struct pipe, link);
-            p->in.over = p->in.closed = true;
-        }
+        list_each_entry (struct pipe, p, &theirs->pipes, link) p->in.over = p->in.closed = true;
         cables_break(m, sim.machine);
     }
 }

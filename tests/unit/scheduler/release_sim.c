@@ -127,8 +127,7 @@ static struct model_version version_of(const struct task *t) {
 }
 
 static void observe_containers(const struct service *svc, struct observation *o) {
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link) {
         if (t->status.state != ORLOP__TASK_STATE__RUNNING) continue;
         ensure(o->n_versions < (int) array_len(o->versions));
         if (t->status.health == ORLOP__HEALTH__HEALTH_HEALTHY)

@@ -44,8 +44,7 @@ void scenario__follow(struct scenario *sc) {
 /* The least that a quota has to count: not what nodes add to a global service, nor what is on its way out. */
 static uint64_t tasks_of(const struct state *s, const char *tenant) {
     uint64_t n = 0;
-    list_each (it, &s->services_changed) {
-        const struct service *svc = list_entry(it, struct service, changed);
+    list_each_entry (const struct service, svc, &s->services_changed, changed) {
         const struct spec_service *def = rule_wanted(svc);
         if (!def || !str_eq(svc->app->spec->app->tenant, tenant) || spec_is_global(def)) continue;
         n += svc->oneoff ? !rule_oneoff_over(svc) : rule_replicas(svc);

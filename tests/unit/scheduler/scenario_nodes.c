@@ -41,8 +41,7 @@ void scenario__up(struct scenario *sc, char *name) {
     if (!state_node(&sc->s, name)) return;
     sync.node = name;
     sync.tasks = list;
-    list_each (it, &state_node(&sc->s, name)->tasks) {
-        struct task *t = list_entry(it, struct task, node_link);
+    list_each_entry (struct task, t, &state_node(&sc->s, name)->tasks, node_link) {
         if (!t->holds) continue;
         list[sync.n_tasks] = &all[sync.n_tasks];
         task_export_status(t, list[sync.n_tasks++]);

@@ -98,8 +98,7 @@ static void write_removals(struct buf *b, const struct state *s) {
     void *value;
     /* An undo waits for other containers that use its volumes, and tells the user to kill them. */
     char name[STATE_NAME_MAX];
-    for (size_t i = 0; map_next(&s->tasks, &i, NULL, &value);) {
-        const struct task *t = value;
+    map_each (const struct task, t, &s->tasks) {
         swap = snaps_find_app_swap(s, t->service->app->name);
         if (!swap || !swap->back || snaps_swap_is_over(swap) || t->service->held ||
             t->status.state != ORLOP__TASK_STATE__RUNNING)

@@ -84,8 +84,7 @@ static void load(struct scenario *sc, const struct service *svc, char **w, size_
     for (uint64_t second = number(w[3]); svc && second > 0; second--) {
         sc->now_ms += 1000;
         sc->cpu_usec += number(option(w, n, "cpu=", "0")) * 1000;
-        list_each (it, &svc->tasks) {
-            const struct task *t = list_entry(it, struct task, service_link);
+        list_each_entry (const struct task, t, &svc->tasks, service_link) {
             Orlop__TaskUsage u = ORLOP__TASK_USAGE__INIT;
             if (!t->node || t->slot == number(option(w, n, "silent=", "0"))) continue;
             u.task = t->id;
@@ -110,15 +109,13 @@ static void show_accepted(struct scenario *sc, const struct app *a) {
     static const char *const causes[] = {"deployment", "rollback",           "restore",
                                          "revert",     "revert of settings", "staged release"};
     struct spec *p = release_pin_accepted(a);
-    void *value;
     ensure(p);
     buf_printf(sc->out, "  after a %s:", causes[app_history_at(a, 0)->cause]);
     for (size_t i = 0; i < p->app->n_services; i++)
         buf_printf(sc->out, " %s x%u", p->app->services[i]->image, p->app->services[i]->replicas);
     buf_printf(sc->out, "\n");
     spec_unpin(p);
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        const struct service *run = value;
+    map_each (const struct service, run, &a->services) {
         const Orlop__Service *def = run->oneoff ? spec_find(run->oneoff, run->name)->def : NULL;
         if (def) buf_printf(sc->out, "  %s has %s\n", def->container_name, def->image);
     }

@@ -67,8 +67,7 @@ static void push(struct node_session *x, const struct node *n, struct view_share
     if (r.full || view_news(s, n, x->checked_idx) != VIEW_NEWS_NONE)
         ensure(view_build(&r, &parts, &any) == 0);
 
-    list_each (it, &parts) {
-        const struct view_part *p = list_entry(it, struct view_part, link);
+    list_each_entry (const struct view_part, p, &parts, link) {
         const Orlop__AgentDown *m =
             arena_unpack(&x->arena, &orlop__agent_down__descriptor, p->data, p->len);
         ensure(m);
@@ -123,12 +122,9 @@ static void expect_what_task_needs(const struct node_session *x, const struct ta
 }
 
 static void expect_what_node_needs(const struct node_session *x, const struct node *n) {
-    list_each (it, &n->tasks) {
-        const struct task *t = list_entry(it, struct task, node_link);
+    list_each_entry (const struct task, t, &n->tasks, node_link)
         if (t->holds) expect_what_task_needs(x, t);
-    }
-    list_each (it, &n->state->services_changed) {
-        const struct service *svc = list_entry(it, struct service, changed);
+    list_each_entry (const struct service, svc, &n->state->services_changed, changed) {
         const struct spec_service *wanted = rule_wanted(svc);
         bool needed = wanted && wanted->def->n_ports;
         for (size_t i = 0; i < svc->n_vips; i++)
@@ -174,10 +170,8 @@ void scenario__updates(struct scenario *sc) {
         struct node_session *x = value;
         buf_printf(sc->out, "  %s: %u updates; has %zu services in", name, x->n_updates,
                    x->services.n);
-        list_each (it, &sc->s.networks_changed) {
-            const struct network *n = list_entry(it, struct network, changed);
+        list_each_entry (const struct network, n, &sc->s.networks_changed, changed)
             if (index_get(&x->networks, n->id)) buf_printf(sc->out, " %s", n->name);
-        }
         buf_puts(sc->out, x->networks.n ? "\n" : " no network\n");
         x->n_updates = 0;
     }

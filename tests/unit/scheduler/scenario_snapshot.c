@@ -84,9 +84,7 @@ static void save_task(struct scenario *sc, const struct task *t) {
 }
 
 bool scenario__save_removed(struct scenario *sc) {
-    void *value;
-    for (size_t i = 0; map_next(&sc->s.unsaved_tasks, &i, NULL, &value);) {
-        const struct task *t = value;
+    map_each (const struct task, t, &sc->s.unsaved_tasks) {
         if (!removed_can_save(t) || removed_more_tasks_are_ending(t->service->app)) continue;
         save_task(sc, t);
         return true;

@@ -38,10 +38,8 @@ static struct holder *row(struct image_sources *h, const char *node) {
 }
 
 static void end(struct image_sources *h) {
-    list_each (it, &h->all) {
-        struct holder *v = list_entry(it, struct holder, link);
+    list_each_entry (struct holder, v, &h->all, link)
         if (v->from) has_got_it(v);
-    }
     image_sources_fini(h);
     assert_true(list_empty(&h->all));
 }

@@ -194,10 +194,8 @@ static void test_a_new_network_holds_its_app(void **state) {
         const struct network *n = network_of(&s, name);
         assert_true(i > 20 ? n->prefix_len >= 17 : n->prefix_len == 17);
         assert_int_equal(n->subnet << n->prefix_len, 0);
-        list_each (it, &s.networks_changed) {
-            const struct network *o = list_entry(it, struct network, changed);
+        list_each_entry (const struct network, o, &s.networks_changed, changed)
             assert_true(o == n || (o->subnet ^ n->subnet) >> (32 - n->prefix_len));
-        }
     }
     assert_int_equal(network_of(&s, "b39")->prefix_len, 22);
     state_fini(&s);
@@ -289,8 +287,7 @@ static void hear(struct hearer *h, const struct state *s, const struct node *n,
     bool any;
     list_init(&parts);
     assert_int_equal(view_build(&r, &parts, &any), 0);
-    list_each (it, &parts) {
-        const struct view_part *p = list_entry(it, struct view_part, link);
+    list_each_entry (const struct view_part, p, &parts, link) {
         const Orlop__AgentDown *d =
             arena_unpack(&h->arena, &orlop__agent_down__descriptor, p->data, p->len);
         h->bytes = p->len;

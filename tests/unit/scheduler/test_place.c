@@ -180,8 +180,7 @@ static void assigned_well(const struct task *t) {
     const struct node *n = t->node;
     uint64_t cpu = 0, memory = 0;
     uint32_t mates = 0;
-    list_each (it, &n->tasks) {
-        const struct task *o = list_entry(it, struct task, node_link);
+    list_each_entry (const struct task, o, &n->tasks, node_link) {
         cpu += o->holds ? o->def->def->resources->cpu_reservation_millis : 0;
         memory += o->holds ? o->def->def->resources->memory_reservation_bytes : 0;
         mates += o->service == t->service && rule_lives(o) && rule_settled(o);
@@ -199,8 +198,7 @@ static void assigned_well(const struct task *t) {
 static void reservations_are_exclusive(const struct node *n) {
     size_t licences = 0;
     unsigned gpus = 0;
-    list_each (it, &n->tasks) {
-        const struct task *t = list_entry(it, struct task, node_link);
+    list_each_entry (const struct task, t, &n->tasks, node_link) {
         const Orlop__Service *def = t->def->def;
         licences += t->holds ? def->n_generic_resources : 0;
         for (size_t i = 0; t->holds && i < def->n_device_requests; i++) {
@@ -252,14 +250,11 @@ static bool plan_once(struct state *s) {
 static bool obey(struct state *s, uint32_t failing) {
     enum { MOST = 64 };
     bool any = false;
-    void *value;
-    for (size_t i = 0; map_next(&s->nodes, &i, NULL, &value);) {
-        struct node *n = value;
+    map_each (struct node, n, &s->nodes) {
         Orlop__TaskStatus said[MOST], *list[MOST];
         char ids[MOST][STATE_TASK_ID_MAX];
         Orlop__EntryTaskStatus e = ORLOP__ENTRY_TASK_STATUS__INIT;
-        list_each (it, &n->tasks) {
-            const struct task *t = list_entry(it, struct task, node_link);
+        list_each_entry (const struct task, t, &n->tasks, node_link) {
             bool stops = t->want == ORLOP__WANT__WANT_STOP || rule_final(t),
                  fails = chance(failing);
             if (!n->up || !t->holds || e.n_tasks == MOST || (!stops && !fails && rule_started(t)))
@@ -326,12 +321,9 @@ static void disturb(struct state *s) {
 }
 
 static void comes_to_rest(struct state *s) {
-    void *value;
     for (int rounds = 0; plan_once(s) | obey(s, 0); rounds++) holds(rounds < 200);
-    for (size_t i = 0; map_next(&s->nodes, &i, NULL, &value);) {
-        const struct node *n = value;
+    map_each (const struct node, n, &s->nodes)
         holds(list_empty(&n->claims) && !n->cpu_claimed_millis && !n->memory_claimed_bytes);
-    }
 }
 
 static void run(void) {

@@ -92,8 +92,7 @@ static const char *after(const char *commands) {
     scenario__lines(&sc, commands);
     const struct serving v = serving_summarize_service(web(), NULL);
     buf_reset(&text);
-    list_each (it, &web()->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &web()->tasks, service_link) {
         if (rule_lives(t) && t->node)
             buf_printf(&text, serving_task_gets_requests(&v, t, 0) ? "%u" : "(%u)",
                        t->node->number);

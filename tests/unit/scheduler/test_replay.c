@@ -106,9 +106,7 @@ static void *unpack(struct arena *a, const ProtobufCMessageDescriptor *d, const 
 }
 
 static void count_rollouts(struct replay *p, const struct app *app) {
-    void *value;
-    for (size_t i = 0; map_next(&app->services, &i, NULL, &value);) {
-        const struct service *svc = value;
+    map_each (const struct service, svc, &app->services) {
         p->canaries += canary_is_active(svc);
         p->promoted += svc->update.promoted;
         p->paused += svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_PAUSED;

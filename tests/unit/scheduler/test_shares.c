@@ -430,8 +430,7 @@ static int offer(struct fixture *f, struct shop *s) {
     list_init(&parts);
     arena_init(&a, SIZE_MAX / 2);
     assert_int_equal(view_build(&r, &parts, &any), 0);
-    list_each (it, &parts) {
-        const struct view_part *p = list_entry(it, struct view_part, link);
+    list_each_entry (const struct view_part, p, &parts, link) {
         assert_in_range(p->len, 0, BUS_FRAME_MAX);
         assert_non_null(arena_unpack(&a, &orlop__agent_down__descriptor, p->data, p->len));
     }

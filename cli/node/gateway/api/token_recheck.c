@@ -52,10 +52,8 @@ static void recheck_tokens(void *timer) {
 }
 
 static struct bearer *get_or_create_bearer(const struct call *c) {
-    list_each (it, &bearers) {
-        struct bearer *b = list_entry(it, struct bearer, link);
+    list_each_entry (struct bearer, b, &bearers, link)
         if (CRYPTO_memcmp(b->secret, c->bearer.secret, sizeof b->secret) == 0) return b;
-    }
     struct bearer *b = need(mem_zalloc(sizeof *b));
     b->orlop = c->orlop;
     memcpy(b->secret, c->bearer.secret, sizeof b->secret);

@@ -54,10 +54,8 @@ static void free_exec(struct exec *e) {
 }
 
 static struct exec *find_exec(struct call *c) {
-    list_each (it, &c->orlop->execs) {
-        struct exec *e = list_entry(it, struct exec, link);
+    list_each_entry (struct exec, e, &c->orlop->execs, link)
         if (str_eq(e->id, c->name)) return e;
-    }
     call_refuse(c, 404, "No such exec instance: %s", c->name);
     return NULL;
 }
@@ -86,8 +84,7 @@ static void record_exit(struct orlop *o, struct exec *e, int code) {
 
 json_t *docker_active_exec_ids(struct orlop *o, const char *container) {
     json_t *ids = NULL;
-    list_each (it, &o->execs) {
-        const struct exec *e = list_entry(it, struct exec, link);
+    list_each_entry (const struct exec, e, &o->execs, link) {
         bool over = e->ended || (e->started && !e->call && !e->follows);
         if (over || !str_eq(schema_text(e->actor, "ID"), container)) continue;
         if (!ids) ids = need(json_array());
@@ -491,10 +488,8 @@ static void attach_to_logs(struct call *c, bool follow) {
 
 /* Returns NULL if no client of this worker is attached to T. */
 static struct console *find_attached_console(struct orlop *o, const Orlop__TaskInfo *t) {
-    list_each (it, &o->consoles) {
-        struct console *k = list_entry(it, struct console, link);
+    list_each_entry (struct console, k, &o->consoles, link)
         if (str_eq(k->container, t->container)) return k;
-    }
     return NULL;
 }
 
@@ -526,8 +521,7 @@ static void attach(struct call *c) {
 
 Orlop__Client docker_claim_waiting_attach(struct orlop *o, const Orlop__TaskInfo *t,
                                           const Orlop__Service *spec) {
-    list_each (it, &o->consoles) {
-        struct console *k = list_entry(it, struct console, link);
+    list_each_entry (struct console, k, &o->consoles, link) {
         if (!k->waits || !str_eq(k->container, t->container)) continue;
         k->expected = true;
         return k->streams[0] && spec && spec->stdin_open ? ORLOP__CLIENT__CLIENT_WRITES

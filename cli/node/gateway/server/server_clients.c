@@ -154,8 +154,7 @@ static struct loads sum_memory_by_group(struct http_server *s,
     static struct group_load groups[2 * HTTP_CONNECTIONS_MAX]; /* open-addressing hash table */
     struct loads all = {0};
     memset(groups, 0, sizeof groups);
-    list_each (it, &s->requests) {
-        struct http_request *r = list_entry(it, struct http_request, all);
+    list_each_entry (struct http_request, r, &s->requests, all) {
         if (!bytes_of(r)) continue;
         uint64_t group = peer_of(r) ? peer_of(r)->group : 0;
         size_t at = group % array_len(groups);

@@ -82,9 +82,8 @@ static void list_if_excluded(struct arena *a, const struct state *s, const Orlop
 }
 
 static size_t count_unkept_paused_sandboxes(const struct state *s) {
-    const Orlop__Sandbox *m;
     size_t n = 0;
-    for (size_t i = 0; (m = rows_next(&s->sandboxes, &i));)
+    map_each (const Orlop__Sandbox, m, &s->sandboxes)
         n += m->phase == SANDBOX_PAUSED && !sandbox_tenant_keeps_files(s, m->tenant);
     return n;
 }

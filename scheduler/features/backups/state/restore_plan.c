@@ -54,9 +54,7 @@ static char *add_mapping(struct restore_plan *p, char *old, const char *name) {
 static const struct node *node_with_fewest_mappings(const struct restore_plan *p) {
     const struct node *best = NULL;
     size_t fewest = SIZE_MAX;
-    void *value;
-    for (size_t i = 0; fewest && map_next(&p->present->nodes, &i, NULL, &value);) {
-        const struct node *n = value;
+    map_each_while (fewest, const struct node, n, &p->present->nodes) {
         size_t count = 0;
         for (size_t k = 0; k < p->plan.n_nodes; k++)
             count += str_eq(p->plan.nodes[k]->value, n->name);
@@ -478,8 +476,7 @@ static void warn_if_unplaceable(struct restore_plan *p, const struct app *a,
     char what[LOCALITY_TEXT_MAX];
     const struct node *home =
         spec_is_global(def) ? NULL : locality_node_of_volumes(a->state, a->spec, def, 1, what);
-    void *n;
-    for (size_t i = 0; map_next(&a->state->nodes, &i, NULL, &n);)
+    map_each (struct node, n, &a->state->nodes)
         if ((!home || n == home) && rule_allows(n, def, NULL) == 0) return;
     ADD_LINE(p, warnings, "%s: %s will wait, because its placement constraints exclude %s", a->name,
              def->def->name, home ? home->name : "every node");
@@ -542,18 +539,15 @@ static void warn_of_quotas(struct restore_plan *p, const struct state *restored)
 
 static int check_new_state(struct restore_plan *p, struct err *why) {
     auto_free struct state *s = mem_zalloc(sizeof *s);
-    void *value;
     if (!s) return -ENOMEM;
     state_init(s);
     int r = state_decode_as_of(s, p->present->applied_idx, p->packed.data, p->packed.len, why);
     if (!r)
         r = p->request->force ? warn_of_discarded_data(p, s)
                               : only_copy_check_restore(p->present, s, why);
-    for (size_t i = 0; !r && map_next(&s->apps, &i, NULL, &value);) {
-        const struct app *a = value;
+    map_each_while (!r, const struct app, a, &s->apps)
         for (size_t k = 0; k < a->spec->app->n_services; k++)
             warn_if_unplaceable(p, a, &a->spec->services[k]);
-    }
     if (!r) warn_of_quotas(p, s);
     state_fini(s);
     return r;

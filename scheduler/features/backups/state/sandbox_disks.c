@@ -176,8 +176,7 @@ int sandbox_disks_finish(struct sandbox_disks *d, const Orlop__BackupCatalog *pr
 }
 
 void sandbox_disks_add_statuses(const struct sandbox_disks *d, Orlop__BackupRecord *record) {
-    Orlop__BackupAppStatus *m;
-    for (size_t i = 0; (m = rows_next(&d->tenants, &i));) PB_LIST_ADD(d->arena, record, apps, m);
+    map_each (Orlop__BackupAppStatus, m, &d->tenants) PB_LIST_ADD(d->arena, record, apps, m);
 }
 
 void sandbox_disks_fini(struct sandbox_disks *d) {
@@ -209,7 +208,6 @@ static int choose_disks(const Orlop__BackupCatalog *c, const struct map *sandbox
 void sandbox_disks_adjust_state(struct arena *a, const Orlop__BackupCatalog *c,
                                 Orlop__Snapshot *saved) {
     struct map sandboxes = {0}, disks = {0};
-    const Orlop__Snap *disk;
     char id[SANDBOX_ID_LEN + 1];
     for (size_t i = 0; saved->sandboxes && i < saved->sandboxes->n_sandboxes; i++) {
         Orlop__Sandbox *m = saved->sandboxes->sandboxes[i];
@@ -217,7 +215,7 @@ void sandbox_disks_adjust_state(struct arena *a, const Orlop__BackupCatalog *c,
     }
     a->exhausted |= choose_disks(c, &sandboxes, &disks) < 0;
 
-    for (size_t i = 0; (disk = rows_next(&disks, &i));) {
+    map_each (const Orlop__Snap, disk, &disks) {
         Orlop__Sandbox *m = map_get(&sandboxes, sandbox_snapshot_owner(disk->name, id));
         if (str_eq(disk->name, sandbox_saved_files(m))) continue;
         const bool rests = m->phase == SANDBOX_PAUSED || m->phase == SANDBOX_STARTING;

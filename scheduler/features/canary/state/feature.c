@@ -28,14 +28,13 @@ static bool decision_applies_to_service(const struct service *svc,
 static int check_decision(const struct state *s, const Orlop__CanaryDecideRequest *r,
                           struct err *why) {
     const struct app *a = state_app(s, r->app);
-    void *svc;
     if (!str_eq(r->action, "promote") && !str_eq(r->action, "abort"))
         return err_say(why, -EINVAL, "the action must be `promote` or `abort`");
     if (!a) return err_say(why, -ENOENT, "there is no app %.64s", tenant_bare(r->app));
     if (r->revision && r->revision != state_revision(a))
         return err_say(why, -EBUSY, "app %s has changed: it is at revision %llu now",
                        tenant_bare(a->name), (unsigned long long) state_revision(a));
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &svc);)
+    map_each (struct service, svc, &a->services)
         if (decision_applies_to_service(svc, r)) return legacy_check_revert(svc, why);
     return err_say(why, -ENOENT, "%.64s has no canary release in progress",
                    *r->service ? r->service : tenant_bare(a->name));

@@ -158,14 +158,13 @@ static void data_entry_owner(const Orlop__Entry *e, const char **tenant, const c
 /* --- tables --- */
 
 static int save_data(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
-    Orlop__DataEntry *e;
     out->data = arena_alloc(a, (map_len(&s->data_records) + map_len(&s->data_diverged) + 1) *
                                    sizeof *out->data);
     out->data_apps = rows_list(a, &s->data_apps, &out->n_data_apps);
     out->removed_clones = rows_list(a, &s->removed_clones, &out->n_removed_clones);
     if (!out->data || !out->data_apps || !out->removed_clones) return -ENOMEM;
-    for (size_t i = 0; (e = rows_next(&s->data_records, &i));) out->data[out->n_data++] = e;
-    for (size_t i = 0; (e = rows_next(&s->data_diverged, &i));) out->data[out->n_data++] = e;
+    map_each (Orlop__DataEntry, e, &s->data_records) out->data[out->n_data++] = e;
+    map_each (Orlop__DataEntry, e, &s->data_diverged) out->data[out->n_data++] = e;
     qsort(out->data, out->n_data, sizeof(Orlop__DataEntry *), data_compare);
     return 0;
 }

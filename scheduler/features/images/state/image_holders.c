@@ -50,9 +50,7 @@ static void visit_manifest(struct holder_walk *w, enum image_holder_kind kind,
 /* --- the holders --- */
 
 static void visit_containers(struct holder_walk *w, const struct state *s) {
-    void *value;
-    for (size_t i = 0; wants(w, HOLDER_CONTAINER) && map_next(&s->tasks, &i, NULL, &value);) {
-        const struct task *t = value;
+    map_each_while (wants(w, HOLDER_CONTAINER), const struct task, t, &s->tasks) {
         if (!rule_is_container(s, t)) continue;
         visit_service(w, (struct image_holder){.kind = HOLDER_CONTAINER,
                                                .app = t->spec->app,
@@ -108,14 +106,13 @@ static void visit_snapshot(void *ctx, const Orlop__App *app) {
 }
 
 static void visit_templates(struct holder_walk *w, const struct state *s) {
-    const Orlop__SandboxTemplate *t;
-    for (size_t i = 0; wants(w, HOLDER_TEMPLATE) && (t = rows_next(&s->sandbox_templates, &i));)
+    map_each_while (wants(w, HOLDER_TEMPLATE), const Orlop__SandboxTemplate, t,
+                    &s->sandbox_templates)
         visit_manifest(w, HOLDER_TEMPLATE, t->program->app);
 }
 
 static void visit_removed_apps(struct holder_walk *w, const struct state *s) {
-    const Orlop__App *app;
-    for (size_t i = 0; wants(w, HOLDER_REMOVED_APP) && (app = rows_next(&s->data_apps, &i));)
+    map_each_while (wants(w, HOLDER_REMOVED_APP), const Orlop__App, app, &s->data_apps)
         visit_manifest(w, HOLDER_REMOVED_APP, app);
 }
 
@@ -143,11 +140,8 @@ static void visit_next_deployments(struct holder_walk *w, const struct state *s)
     for (size_t i = 0; wants(w, HOLDER_NEXT_DEPLOYMENT) && (tag = images_next(s, &i));) {
         if (!tag->move || !*tag->move->app || !*tag->move->explicit_digest) continue;
 
-        void *value;
-        for (size_t k = 0; map_next(&s->apps, &k, NULL, &value);) {
-            const struct app *a = value;
+        map_each (const struct app, a, &s->apps)
             if (!a->removing && !a->owner.set) visit_pending_update(w, a, tag);
-        }
     }
 }
 

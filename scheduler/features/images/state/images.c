@@ -19,7 +19,7 @@ const Orlop__ImageName *images_find(const struct state *s, const char *full) {
 }
 
 const Orlop__ImageName *images_next(const struct state *s, size_t *pos) {
-    return rows_next(&s->images, pos);
+    return map_next_value(&s->images, pos);
 }
 
 static int check_image_name(const Orlop__ImageName *m, struct err *why) {
@@ -152,9 +152,7 @@ static const char *find_digest_in_revision(const struct spec *p, const char *ful
 const char *images_newest_deployed_digest(const struct state *s, const char *full) {
     const char *newest = NULL;
     int64_t newest_ms = INT64_MIN;
-    void *value;
-    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
-        const struct app *a = value;
+    map_each (const struct app, a, &s->apps) {
         /* A deployer can pin any image under any name. */
         const bool is_trusted = !*a->spec->app->tenant && !a->spec->restricted;
         const char *digest = !is_trusted || a->updated_ms < newest_ms
@@ -168,10 +166,7 @@ const char *images_newest_deployed_digest(const struct state *s, const char *ful
 }
 
 bool images_used_by_tenants(const struct state *s, const char *full) {
-    void *value;
-    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
-        const struct app *a = value;
+    map_each (const struct app, a, &s->apps)
         if (*a->spec->app->tenant && find_digest_in_revision(a->spec, full)) return true;
-    }
     return false;
 }

@@ -24,7 +24,7 @@ const Orlop__TenantTag *tenant_tags_find(const struct state *s, const char *tena
 }
 
 const Orlop__TenantTag *tenant_tags_next(const struct state *s, size_t *pos) {
-    return rows_next(&s->tenant_tags, pos);
+    return map_next_value(&s->tenant_tags, pos);
 }
 
 static void delete_tag(struct state *s, const Orlop__TenantTag *m) {

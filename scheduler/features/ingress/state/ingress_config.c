@@ -348,8 +348,7 @@ int ingress_load_state(struct state *s, const Orlop__Snapshot *m, struct err *wh
 }
 
 int ingress_clamp_times(struct state *s) {
-    Orlop__StoredCertificate *c;
-    for (size_t i = 0; s->routing && (c = rows_next(&s->routing->certificates, &i));)
+    map_each_while (s->routing, Orlop__StoredCertificate, c, &s->routing->certificates)
         if (c->refused_unix_ms > s->now_ms) c->refused_unix_ms = s->now_ms;
     return 0;
 }

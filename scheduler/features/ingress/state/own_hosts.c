@@ -56,9 +56,7 @@ int own_hosts_check_revision(const Orlop__Routing *r, const struct spec *p, stru
 }
 
 int own_hosts_check_unused(const struct state *s, const Orlop__Routing *r, struct err *why) {
-    void *value;
-    for (size_t i = 0; own_hosts_exist(r) && map_next(&s->apps, &i, NULL, &value);) {
-        const struct app *a = value;
+    map_each_while (own_hosts_exist(r), const struct app, a, &s->apps) {
         const struct spec *p;
         for (size_t k = 0; !a->removing && (p = release_claim(a, k)); k++) {
             const char *host = find_own_host_in(p, r);

@@ -59,9 +59,7 @@ int routes_basic_auth_users(const struct spec *p, const Orlop__Route *r, Protobu
 }
 
 bool routes_each(const struct state *s, routes_visit fn, void *ctx) {
-    void *value;
-    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
-        const struct app *a = value;
+    map_each (const struct app, a, &s->apps) {
         for (size_t k = 0; a->spec->has_routes && !a->removing && k < a->spec->app->n_services;
              k++) {
             const Orlop__Service *def = a->spec->app->services[k];
@@ -118,9 +116,7 @@ static int claim_manifest_routes(struct claims *c, const struct app *a, const st
 }
 
 static int claim_routes_of_other_apps(struct claims *c) {
-    void *value;
-    for (size_t i = 0; map_next(&c->s->apps, &i, NULL, &value);) {
-        const struct app *a = value;
+    map_each (const struct app, a, &c->s->apps) {
         const struct spec *p;
         for (size_t k = 0; a != c->app && !a->removing && (p = release_claim(a, k)); k++)
             if (claim_manifest_routes(c, a, p) < 0) return -ENOMEM;

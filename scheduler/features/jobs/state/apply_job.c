@@ -214,10 +214,8 @@ static bool same_schedule(const Orlop__Schedule *a, const Orlop__Schedule *b) {
 /* Removes the runs of jobs that no longer exist, and of an app that was being removed: reviving
  * those would run them a second time. */
 int apply__sync_jobs_to_revision(struct state *s, struct app *a, const struct spec *old) {
-    void *value;
     int e = 0;
-    for (size_t i = 0; old->has_jobs && !e && map_next(&a->services, &i, NULL, &value);) {
-        struct service *svc = value;
+    map_each_while (old->has_jobs && !e, struct service, svc, &a->services) {
         const Orlop__Schedule *def =
             a->removing ? NULL : schedule_in(a->spec, jobs_service_name(svc));
         if (svc->oneoff) {

@@ -62,12 +62,9 @@ static int by_job(const void *a, const void *b) {
 
 int jobs_list_app_runs(const struct app *a, struct runs *ret) {
     struct runs all = {mem_array(map_len(&a->services) + 1, sizeof *all.v), 0};
-    void *value;
     if (!all.v) return -ENOMEM;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        struct service *svc = value;
+    map_each (struct service, svc, &a->services)
         if (!svc->removed && jobs_run_of(svc)) all.v[all.n++] = svc;
-    }
     qsort(all.v, all.n, sizeof *all.v, by_job);
     *ret = all;
     return 0;
@@ -112,10 +109,8 @@ bool jobs_run_waits_for_previous(const struct service *svc, struct err *why) {
     const struct service *job =
         of && !(t && (t->node || rule_final(t))) ? map_get(&svc->app->services, of->service) : NULL;
     const Orlop__Schedule *def = job ? jobs_schedule(job, NULL) : NULL;
-    void *value;
     if (!def || def->overlap != ORLOP__SCHEDULE__OVERLAP__REPLACE) return false;
-    for (size_t i = 0; map_next(&svc->app->services, &i, NULL, &value);) {
-        const struct service *o = value;
+    map_each (const struct service, o, &svc->app->services) {
         if (o->id >= svc->id || !o->oneoff || !str_eq(jobs_service_name(o), of->service) ||
             !blocks_next_run(o, svc->app->state->now_ms))
             continue;

@@ -25,11 +25,8 @@ static int set_links(struct state *s, const Orlop__BlockedLinks *m, struct err *
 
 /* Reachability decides whether a task or its replacement gets the requests. */
 static void resend_endpoints(struct state *s) {
-    void *value;
-    for (size_t i = 0; map_next(&s->tasks, &i, NULL, &value);) {
-        struct task *t = value;
+    map_each (struct task, t, &s->tasks)
         if (t->newer && t->holds) state__touch_service(s, t->service);
-    }
 }
 
 static int apply_links(struct state *s, const Orlop__Entry *e, struct buf *response,

@@ -81,8 +81,7 @@ static int end_restored_previews(struct state *s, struct replaced_state *old) {
 }
 
 static int clamp_times(struct state *s) {
-    Orlop__Preview *m;
-    for (size_t i = 0; (m = rows_next(&s->previews, &i));) {
+    map_each (Orlop__Preview, m, &s->previews) {
         const Orlop__PreviewSettings *settings = state_preview_settings(s, m->original);
         if (settings && m->expires_unix_ms > s->now_ms + settings->ttl_ms)
             m->expires_unix_ms = s->now_ms + settings->ttl_ms;

@@ -118,8 +118,7 @@ int preview_variables_change_all(struct state *s, const Orlop__VariableChangeReq
     if (e < 0) return e;
 
     /* One preview at its limit must not keep the change from the others. */
-    const Orlop__Preview *m;
-    for (size_t i = 0; e != -ENOMEM && (m = rows_next(&s->previews, &i));) {
+    map_each_while (e != -ENOMEM, const Orlop__Preview, m, &s->previews) {
         struct err refusal = {0};
         if (!str_eq(m->original, original) || str_eq(m->state, PREVIEW_REMOVING)) continue;
         const int one = change_preview(s, m, &change, &refusal);

@@ -34,21 +34,19 @@ static bool has_volume_prefix(const char *key, const char *app) {
 
 /* "a_b_c" can also be volume c of app a_b. */
 static bool is_volume_of_other_app(const struct state *s, const char *volume, const char *app) {
-    const Orlop__DataEntry *e;
-    for (size_t i = 0; (e = rows_next(&s->data_records, &i));)
+    map_each (const Orlop__DataEntry, e, &s->data_records)
         if (str_eq(e->name, volume) && *e->app && !str_eq(e->app, app)) return true;
     return volname_user(s, volume, NULL) != NULL;
 }
 
 /* Includes the volumes that only earlier revisions had, which `down -v` keeps. */
 static int list_volumes(const struct state *s, const char *app, struct strv *ret) {
-    const Orlop__DataEntry *e;
     const char *key;
     int r = 0;
     for (size_t i = 0; !r && map_next(&s->homes, &i, &key, NULL);)
         if (has_volume_prefix(key, app) && !is_volume_of_other_app(s, key, app))
             r = strv_add(ret, key);
-    for (size_t i = 0; !r && (e = rows_next(&s->data_records, &i));)
+    map_each_while (!r, const Orlop__DataEntry, e, &s->data_records)
         if (e->kind == DATA_KIND(VOLUME) && has_volume_prefix(e->name, app) &&
             !strv_has(ret, e->name) && !is_volume_of_other_app(s, e->name, app))
             r = strv_add(ret, e->name);
@@ -75,9 +73,8 @@ static bool is_record_of_app(const Orlop__DataEntry *e, const void *app) {
 }
 
 static bool has_data(const struct state *s, const char *app) {
-    const Orlop__DataEntry *e;
     const char *key;
-    for (size_t i = 0; (e = rows_next(&s->data_records, &i));)
+    map_each (const Orlop__DataEntry, e, &s->data_records)
         if (is_record_of_app(e, app)) return true;
     for (size_t i = 0; map_next(&s->homes, &i, &key, NULL);)
         if (has_volume_prefix(key, app)) return true;

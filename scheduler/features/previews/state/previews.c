@@ -80,9 +80,8 @@ static int begin_removal(struct state *s, const Orlop__Preview *m) {
 }
 
 int previews_end(struct state *s, const char *app) {
-    const Orlop__Preview *m;
     int r = 0;
-    for (size_t i = 0; !r && (m = rows_next(&s->previews, &i));)
+    map_each_while (!r, const Orlop__Preview, m, &s->previews)
         if (!app || str_eq(m->app, app) || str_eq(m->original, app)) r = begin_removal(s, m);
     return r;
 }
@@ -179,9 +178,8 @@ static int check_name(const Orlop__PreviewRequest *r, struct err *why) {
 
 static int check_room(const struct state *s, const Orlop__PreviewSettings *settings,
                       struct err *why) {
-    const Orlop__Preview *m;
     uint32_t n = 0;
-    for (size_t i = 0; (m = rows_next(&s->previews, &i));)
+    map_each (const Orlop__Preview, m, &s->previews)
         n += str_eq(m->original, settings->app) && !str_eq(m->state, removing);
     if (n >= settings->max)
         return err_say(

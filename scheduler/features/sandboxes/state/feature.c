@@ -186,7 +186,7 @@ static int change_template(struct state *s, const Orlop__SandboxChange *c, struc
     if (c->remove) return remove_unused_network(s, t->tenant);
     if (t->capturing || !*t->name) return 0;
 
-    for (size_t i = 0; !r && (other = rows_next(&s->sandbox_templates, &i));)
+    for (size_t i = 0; !r && (other = map_next_value(&s->sandbox_templates, &i));)
         if (str_eq(other->name, t->name) && str_eq(other->tenant, t->tenant) && !other->capturing &&
             !str_eq(other->id, t->id))
             r = take_tags_from(s, other, t);
@@ -250,8 +250,7 @@ static void free_sandboxes(struct state *s) {
 
 /* A clock that was ahead would otherwise extend every deadline by its error. */
 static int clamp_deadlines(struct state *s) {
-    Orlop__Sandbox *m;
-    for (size_t i = 0; (m = rows_next(&s->sandboxes, &i));) {
+    map_each (Orlop__Sandbox, m, &s->sandboxes) {
         if (m->started_unix_ms <= s->now_ms) continue;
         m->deadline_unix_ms -= m->started_unix_ms - s->now_ms;
         m->started_unix_ms = s->now_ms;
@@ -271,9 +270,8 @@ static int abandon_start(struct state *s, Orlop__Sandbox *m) {
 
 /* Deadlines may have been extended since the backup, so their owners get time to do it again. */
 static int adapt_to_restore(struct state *s, struct replaced_state *old) {
-    Orlop__Sandbox *m;
     (void) old;
-    for (size_t i = 0; (m = rows_next(&s->sandboxes, &i));) {
+    map_each (Orlop__Sandbox, m, &s->sandboxes) {
         if (m->phase == SANDBOX_RUNNING && m->deadline_unix_ms < s->now_ms + RESTORE_GRACE_MS)
             m->deadline_unix_ms = s->now_ms + RESTORE_GRACE_MS;
         if (m->phase == SANDBOX_STARTING && abandon_start(s, m) < 0) return -ENOMEM;
@@ -312,9 +310,8 @@ static int check_tenant_has_no_sandboxes(const struct state *s, const char *tena
     if (own->ordered.n)
         return state_tenant_in_use(why, tenant, "sandboxes", "sandbox rm", own->ordered.v[0]->id);
 
-    const Orlop__SandboxTemplate *t;
     const bool has_builds = s->rules >= RULES_SANDBOX_RECIPES;
-    for (size_t i = 0; (t = rows_next(&s->sandbox_templates, &i));) {
+    map_each (const Orlop__SandboxTemplate, t, &s->sandbox_templates) {
         /* A build that runs has a sandbox. One that has failed or never started goes with its tenant. */
         if (!str_eq(t->tenant, tenant) || (has_builds && t->capturing)) continue;
         return state_tenant_in_use(why, tenant, "sandbox templates", "sandbox template rm",
@@ -324,9 +321,8 @@ static int check_tenant_has_no_sandboxes(const struct state *s, const char *tena
 }
 
 static void remove_leftovers_of_tenant(struct state *s, const char *tenant) {
-    const Orlop__SandboxTemplate *t;
     if (s->rules < RULES_SANDBOX_RECIPES) return;
-    for (size_t i = 0; (t = rows_next(&s->sandbox_templates, &i));)
+    map_each (const Orlop__SandboxTemplate, t, &s->sandbox_templates)
         if (str_eq(t->tenant, tenant)) ensure(put_template(s, t->id, NULL, NULL) != -ENOMEM);
     ensure(remove_unused_network(s, (char *) (uintptr_t) tenant) == 0);
 }

@@ -92,5 +92,5 @@ const struct tenant_sandboxes *sandbox_index_of_tenant(const struct state *s, co
 }
 
 Orlop__Sandbox *sandbox_index_next_active(const struct state *s, size_t *pos) {
-    return s->sandbox_index ? rows_next(&s->sandbox_index->active, pos) : NULL;
+    return s->sandbox_index ? map_next_value(&s->sandbox_index->active, pos) : NULL;
 }

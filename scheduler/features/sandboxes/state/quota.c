@@ -59,9 +59,8 @@ int sandbox_quota_check(const struct state *s, const char *tenant, struct err *w
 }
 
 static struct counts count_templates(const struct state *s, const char *tenant) {
-    const Orlop__SandboxTemplate *m;
     struct counts n = {.all = map_len(&s->sandbox_templates)};
-    for (size_t i = 0; (m = rows_next(&s->sandbox_templates, &i));) {
+    map_each (const Orlop__SandboxTemplate, m, &s->sandbox_templates) {
         n.own += str_eq(m->tenant, tenant);
         n.of_tenants += *m->tenant != 0;
     }

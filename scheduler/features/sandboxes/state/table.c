@@ -46,8 +46,7 @@ static bool template_is_called(const Orlop__SandboxTemplate *t, const char *name
 
 const Orlop__SandboxTemplate *sandbox_template_lookup(const struct state *s, const char *tenant,
                                                       const char *name, struct err *why) {
-    const Orlop__SandboxTemplate *t;
-    for (size_t i = 0; *name && (t = rows_next(&s->sandbox_templates, &i));)
+    map_each_while (*name, const Orlop__SandboxTemplate, t, &s->sandbox_templates)
         if (str_eq(t->tenant, tenant) && !t->capturing && template_is_called(t, name)) return t;
     (void) err_say(why, -ENOENT,
                    "no such template: %.64s; create it with `orlop sandbox template create`", name);
@@ -233,8 +232,7 @@ const char *sandbox_backup_name(const char *tenant, char buf[static TENANT_FULL_
 }
 
 const char *sandbox_first_template_of_tenant(const struct state *s, const char *tenant) {
-    const Orlop__SandboxTemplate *t;
-    for (size_t i = 0; (t = rows_next(&s->sandbox_templates, &i));)
+    map_each (const Orlop__SandboxTemplate, t, &s->sandbox_templates)
         if (str_eq(t->tenant, tenant)) return t->id;
     return NULL;
 }

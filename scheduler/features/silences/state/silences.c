@@ -17,9 +17,8 @@ bool silence_matches(const Orlop__Silence *m, struct silence_subject of) {
 }
 
 int64_t silences_until_ms(const struct state *s, struct silence_subject of, int64_t now_ms) {
-    const Orlop__Silence *m;
     int64_t until_ms = 0;
-    for (size_t i = 0; (m = rows_next(&s->silences, &i));)
+    map_each (const Orlop__Silence, m, &s->silences)
         if (m->until_unix_ms > now_ms && m->until_unix_ms > until_ms && silence_matches(m, of))
             until_ms = m->until_unix_ms;
     return until_ms;
@@ -106,8 +105,7 @@ static int load(struct state *s, const Orlop__Snapshot *m, struct err *why) {
 
 /* A silence from a clock that was far ahead would hide problems until that time. */
 static int expire_all_silences(struct state *s) {
-    Orlop__Silence *m;
-    for (size_t i = 0; (m = rows_next(&s->silences, &i));)
+    map_each (Orlop__Silence, m, &s->silences)
         if (m->until_unix_ms > s->now_ms) m->until_unix_ms = s->now_ms;
     return 0;
 }

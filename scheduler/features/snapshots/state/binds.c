@@ -28,8 +28,7 @@ const Orlop__SnapPart *binds_find_part(const Orlop__Snap *snap, const char *path
 }
 
 int binds_check_unshared(const struct node *n, const char *app, const char *path, struct err *why) {
-    list_each (it, &n->tasks) {
-        const struct task *t = list_entry(it, struct task, node_link);
+    list_each_entry (const struct task, t, &n->tasks, node_link) {
         if (t->holds && !str_eq(t->service->app->name, app) &&
             binds_mounts_at_or_below(t->def->def, path))
             return err_say(why, -EBUSY, "app %s also uses host path %.120s; stop that app first",

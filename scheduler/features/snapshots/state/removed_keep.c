@@ -13,14 +13,11 @@
 #include "snaps.h"
 
 bool removed_more_tasks_are_ending(const struct app *a) {
-    void *value;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        const struct service *svc = value;
+    map_each (const struct service, svc, &a->services) {
         const struct spec_service *wanted = rule_wanted(svc);
         const uint32_t replicas = rule_replicas(svc);
         if (wanted && wanted->def->suspend_after_ms && update_is_under_way(svc)) return true;
-        list_each (it, &svc->tasks) {
-            const struct task *t = list_entry(it, struct task, service_link);
+        list_each_entry (const struct task, t, &svc->tasks, service_link) {
             /* The node's last scan may yet find data in volumes that seem unchanged. */
             if (t->holds && t->node->up && (t->slot > replicas || t->forget) &&
                 (t->status.anonymous || unsaved_data_kinds_of_task(t, true)))

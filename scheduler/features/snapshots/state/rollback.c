@@ -90,11 +90,8 @@ static bool volume_has_per_node_copies(const struct rollback *b, const Orlop__Sn
 /* On a node that is down, a task that was stopped keeps its resources. */
 static const struct task *find_volume_user_of_other_app(const struct rollback *b,
                                                         const char *name) {
-    void *value;
-    for (size_t i = 0; map_next(&b->s->nodes, &i, NULL, &value);) {
-        const struct node *n = value;
-        list_each (it, &n->tasks) {
-            const struct task *t = list_entry(it, struct task, node_link);
+    map_each (const struct node, n, &b->s->nodes) {
+        list_each_entry (const struct task, t, &n->tasks, node_link) {
             if (t->service->app != b->app && (n->up ? t->holds : rule_lives(t)) &&
                 volname_is_mounted_by_task(t, name))
                 return t;
@@ -348,8 +345,7 @@ static bool uses_restored_data(const struct rollback *b, const struct service *s
 }
 
 static bool has_accepting_node(const struct state *s, const struct spec_service *def) {
-    void *n;
-    for (size_t i = 0; map_next(&s->nodes, &i, NULL, &n);)
+    map_each (struct node, n, &s->nodes)
         if (node_accepts(n, def)) return true;
     return false;
 }
@@ -357,8 +353,7 @@ static bool has_accepting_node(const struct state *s, const struct spec_service 
 /* Only a replica with data returns to a node that is cordoned or drained (rule_check_node_constraints). */
 static int check_can_restart(const struct rollback *b, const struct service *svc, struct err *why) {
     char what[LOCALITY_TEXT_MAX];
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link) {
         if (!rule_lives(t) || !t->node || !t->node->up ||
             t->node->mode == ORLOP__NODE_MODE__NODE_ACTIVE || spec_is_global(t->def))
             continue;
@@ -416,7 +411,6 @@ static int admit_revision(const struct rollback *b, struct err *why) {
 
 static int plan_all_part_restores(struct rollback *b, struct err *why) {
     const Orlop__Snap *m = b->snap;
-    void *svc;
     int r = 0;
     for (size_t i = 0; !r && i < m->n_parts; i++)
         if (m->parts[i]->place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME)
@@ -428,7 +422,7 @@ static int plan_all_part_restores(struct rollback *b, struct err *why) {
             r = plan_container_restore(b, m->parts[i], why);
     for (size_t i = 0; !r && i < m->n_parts; i++)
         if (snap_is_memory(m->parts[i]->place)) r = plan_memory_restore(b, m->parts[i]);
-    for (size_t i = 0; !r && b->app && map_next(&b->app->services, &i, NULL, &svc);)
+    map_each_while (!r && b->app, struct service, svc, &b->app->services)
         r = plan_service_stop(b, svc, why);
     for (size_t i = 0; i < b->spec->app->n_services; i++)
         if (service_is_fully_restored(b, b->spec->app->services[i]->name))
@@ -498,11 +492,10 @@ static int check_mounted_volumes_stay(const struct rollback *b, struct err *why)
 }
 
 static int plan_files_only_restore(struct rollback *b, struct err *why) {
-    void *svc;
     int r = str_empty(b->options->path) ? data_only_plan_restore(b, why)
                                         : rollback__plan_path_restore(b, why);
     if (!r && b->by_volume && !b->snap->data_only) r = check_mounted_volumes_stay(b, why);
-    for (size_t i = 0; !r && b->app && map_next(&b->app->services, &i, NULL, &svc);)
+    map_each_while (!r && b->app, struct service, svc, &b->app->services)
         r = plan_service_stop(b, svc, why);
     b->swap->only = b->swap->services;
     b->swap->n_only = b->swap->n_services;
@@ -583,8 +576,7 @@ static void report_memory_resume(struct arena *a, const Orlop__Swap *w, const st
 void rollback_report_resumes(struct arena *a, const struct state *s, const Orlop__Swap *w,
                              Orlop__SwapStatusAnswer *ret) {
     const struct app *app = w->kind == ORLOP__SWAP__KIND__ROLLBACK ? state_app(s, w->app) : NULL;
-    void *svc;
-    for (size_t i = 0; app && map_next(&app->services, &i, NULL, &svc);)
+    map_each_while (app, struct service, svc, &app->services)
         for (uint32_t slot = 1, n = rule_replicas(svc); slot <= n; slot++)
             report_memory_resume(a, w, swaps_placed_task(svc, slot), ret);
 }

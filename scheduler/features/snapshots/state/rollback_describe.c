@@ -84,9 +84,7 @@ static void list_service_definition_change(struct arena *a, const struct spec_se
 static void list_affected_services(struct arena *a, const struct app *app,
                                    const Orlop__SwapBeginRequest *q, Orlop__SnapRollbackPlan *ret) {
     const struct strv only = {.v = q->swap->only, .n = q->swap->n_only};
-    void *value;
-    for (size_t i = 0; map_next(&app->services, &i, NULL, &value);) {
-        const struct service *svc = value;
+    map_each (const struct service, svc, &app->services) {
         const struct spec_service *now = svc->oneoff ? NULL : rule_wanted(svc);
         if (!now || snaps_swap_includes_service(q->swap, svc->name) ||
             !revisions_mounted_values_changed(state_spec_of(svc)->app, q->manifest, &only,

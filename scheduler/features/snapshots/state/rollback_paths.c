@@ -164,8 +164,7 @@ static bool mounting_services_may_relocate(const struct rollback *b, const char 
 /* A container that the restore does not stop would keep the replaced directory. */
 static bool is_mounted_by_other_containers(const struct rollback *b, const char *path,
                                            const struct node *n) {
-    list_each (it, &n->tasks) {
-        const struct task *t = list_entry(it, struct task, node_link);
+    list_each_entry (const struct task, t, &n->tasks, node_link) {
         if (t->holds && binds_mounts_at_or_below(t->def->def, path) &&
             (t->service->app != b->app || t->service->oneoff ||
              !snap_covers(b->snap, t->service->name)))

@@ -316,10 +316,8 @@ static int add_frozen_task(struct choice *c, const struct task *t) {
 }
 
 static int add_frozen_tasks(struct choice *c, const struct service *svc) {
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link)
         if (must_freeze(c, t) && add_frozen_task(c, t) < 0) return -ENOMEM;
-    }
     return 0;
 }
 
@@ -377,7 +375,6 @@ static int check_not_removing_or_swapping(const struct state *s, const char *app
 
 int selection_make_with(struct choice *c, const struct app *a, char *const *services, size_t n,
                         uint32_t slot, unsigned flags, struct err *why) {
-    void *svc;
     *c = (struct choice){.snap = ORLOP__SNAP__INIT, .flags = flags};
     c->spec = release_pin_accepted(a);
     arena_init(&c->arena, PB_LIST_BUDGET_BYTES);
@@ -397,7 +394,7 @@ int selection_make_with(struct choice *c, const struct app *a, char *const *serv
         r = map_set(&c->services, c->snap.services[i], c);
     for (size_t i = 0; !r && i < c->spec->app->n_services; i++)
         r = add_accepted_service(c, a, &c->spec->services[i], why);
-    for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &svc);) r = add_frozen_tasks(c, svc);
+    map_each_while (!r, struct service, svc, &a->services) r = add_frozen_tasks(c, svc);
     if (!r && !(flags & SELECT_BACKUP)) r = note_unselected_data(c, a);
     /* Last, because the number of notes is limited. */
     for (size_t i = 0; !r && i < c->spec->app->n_services; i++)
@@ -418,13 +415,12 @@ int selection_make_for_backup(struct choice *c, const struct app *a, struct err 
 int selection_make_volumes(struct choice *c, const struct app *a, const struct node *n,
                            const char *const *volumes, size_t n_volumes, bool freeze,
                            struct err *why) {
-    void *svc;
     *c = (struct choice){.snap = ORLOP__SNAP__INIT, .flags = SELECT_VOLUMES, .unfrozen = !freeze};
     arena_init(&c->arena, PB_LIST_BUDGET_BYTES);
     c->snap.app = arena_strdup(&c->arena, a->name);
     int r = check_not_removing_or_swapping(a->state, a->name, why);
     for (size_t i = 0; !r && i < n_volumes; i++) r = add_volume_target(c, n, volumes[i], why);
-    for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &svc);) r = add_frozen_tasks(c, svc);
+    map_each_while (!r, struct service, svc, &a->services) r = add_frozen_tasks(c, svc);
     return r == -ENOMEM || c->arena.exhausted ? err_set(why, -ENOMEM, "snapshot") : r;
 }
 
@@ -465,11 +461,9 @@ static int add_shared_volume(struct choice *c, const struct node *n, const char 
                              struct err *why) {
     const struct app *owner = data_volume_backup_owner(n->state, name);
     if (owner && !str_eq(owner->name, c->snap.app)) return 0;
-    list_each (it, &n->tasks) {
-        const struct task *t = list_entry(it, struct task, node_link);
+    list_each_entry (const struct task, t, &n->tasks, node_link)
         if (is_of_other_app(c, t) && is_unfrozen_user(c, t, name) && add_frozen_task(c, t) < 0)
             return -ENOMEM;
-    }
     return add_volume_target(c, n, name, why);
 }
 
@@ -480,8 +474,7 @@ static int add_unselected_volume(struct choice *c, const struct node *n, const c
     struct err cause = {0};
     const bool shared =
         saves_shared_volumes(c) && volname_user(n->state, name, state_app(n->state, c->snap.app));
-    list_each (it, &n->tasks) {
-        const struct task *t = list_entry(it, struct task, node_link);
+    list_each_entry (const struct task, t, &n->tasks, node_link) {
         if (!shared && is_unfrozen_user(c, t, name) &&
             (c->snap.data_only || is_of_other_app(c, t))) {
             err_say(&cause, -EBUSY, "volume %s is in use by %s, which belongs to another app",
@@ -489,11 +482,9 @@ static int add_unselected_volume(struct choice *c, const struct node *n, const c
             return fail_or_skip_unavailable(c, &cause, why);
         }
     }
-    list_each (it, &n->tasks) {
-        const struct task *t = list_entry(it, struct task, node_link);
+    list_each_entry (const struct task, t, &n->tasks, node_link)
         if (!is_of_other_app(c, t) && is_unfrozen_user(c, t, name) && add_frozen_task(c, t) < 0)
             return -ENOMEM;
-    }
     return shared ? add_shared_volume(c, n, name, why) : add_volume_target(c, n, name, why);
 }
 
@@ -537,8 +528,7 @@ static const struct task *find_unfrozen_sharer(const struct choice *c, const str
     for (size_t i = 0; map_next(&c->nodes, &i, &node, NULL);) {
         const struct node *n = state_node(s, node);
         if (!n) continue;
-        list_each (it, &n->tasks) {
-            const struct task *t = list_entry(it, struct task, node_link);
+        list_each_entry (const struct task, t, &n->tasks, node_link) {
             if (t->holds && is_of_other_app(c, t) && !map_get(&c->tasks, t->id) &&
                 swaps_lookup_mounted_volume(t->spec, t->def->def, t->slot, &c->volumes))
                 return t;
@@ -558,8 +548,8 @@ int selection_check_still_valid(const struct choice *c, const struct state *s, s
                        state_task_name(sharer, name));
     int r = check_not_removing_or_swapping(s, c->snap.app, why);
     for (size_t i = 0; !r && map_next(&state_app(s, c->snap.app)->services, &i, NULL, &svc);)
-        list_each (it, &((const struct service *) svc)->tasks) {
-            const struct task *t = list_entry(it, struct task, service_link);
+        list_each_entry (const struct task, t, &((const struct service *) svc)->tasks,
+                         service_link) {
             if (!map_get(&c->tasks, t->id) && must_freeze(c, t))
                 return err_say(why, -EBUSY, "%s started during the snapshot; retry",
                                state_task_name(t, name));

@@ -39,16 +39,16 @@ const Orlop__App *snaps_manifest(const struct state *s, const char *digest) {
 }
 
 const Orlop__Snap *snaps_next(const struct state *s, size_t *pos) {
-    return rows_next(&tables_of(s)->snaps, pos);
+    return map_next_value(&tables_of(s)->snaps, pos);
 }
 
 const Orlop__Snap *snaps_next_of_app(const struct state *s, const char *app, size_t *pos) {
     const struct map *rows = map_get(&tables_of(s)->index.apps, app);
-    return rows ? rows_next(rows, pos) : NULL;
+    return rows ? map_next_value(rows, pos) : NULL;
 }
 
 const Orlop__Snap *snaps_next_in(const struct state *s, enum snap_subset subset, size_t *pos) {
-    return rows_next(&tables_of(s)->index.subsets[subset], pos);
+    return map_next_value(&tables_of(s)->index.subsets[subset], pos);
 }
 
 size_t snaps_max(const struct state *s) {
@@ -69,7 +69,7 @@ const Orlop__App *snaps_next_requested_manifest(const struct state *s, size_t *p
 }
 
 const Orlop__App *snaps_next_manifest(const struct state *s, size_t *pos) {
-    return rows_next(&tables_of(s)->manifests, pos);
+    return map_next_value(&tables_of(s)->manifests, pos);
 }
 
 const Orlop__SnapVerification *snaps_verification(const struct state *s, const char *app) {
@@ -88,7 +88,7 @@ const Orlop__Standby *snaps_standby(const struct state *s, const char *app, cons
 }
 
 const Orlop__Standby *snaps_next_standby(const struct state *s, size_t *pos) {
-    return rows_next(&tables_of(s)->standbys, pos);
+    return map_next_value(&tables_of(s)->standbys, pos);
 }
 
 size_t snaps_count_standbys(const struct state *s) {
@@ -383,12 +383,9 @@ static void drop_swap(struct state *s, Orlop__Swap *w) {
 
 static void update_service_hold_flags(struct state *s, const char *app, const Orlop__Swap *w) {
     const struct app *a = state_app(s, app);
-    void *value;
-    for (size_t i = 0; a && map_next(&a->services, &i, NULL, &value);) {
-        struct service *svc = value;
+    map_each_while (a, struct service, svc, &a->services)
         svc->held =
             !svc->oneoff && snaps_swap_holds(w) && snaps_swap_includes_service(w, svc->name);
-    }
 }
 
 int snaps__set_swap(struct state *s, const Orlop__Swap *m) {

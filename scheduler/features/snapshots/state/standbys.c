@@ -164,8 +164,7 @@ int standbys__stop_old_tasks(struct state *s, const Orlop__Swap *w) {
     const struct app *a = state_app(s, w->app);
     void *svc;
     for (size_t i = 0; m && a && map_next(&a->services, &i, NULL, &svc);)
-        list_each (it, &((struct service *) svc)->tasks) {
-            struct task *t = list_entry(it, struct task, service_link);
+        list_each_entry (struct task, t, &((struct service *) svc)->tasks, service_link) {
             if (!t->node || rule_final(t) || t->want == ORLOP__WANT__WANT_STOP) continue;
             if (standbys_task_mounts_volume(m->ready, t) && apply__stop_task(s, t) < 0)
                 return -ENOMEM;

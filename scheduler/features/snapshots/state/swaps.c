@@ -50,8 +50,7 @@ static bool uses_replaced_data(const Orlop__Swap *w, const struct task *t,
 static int check_tasks_stopped(const Orlop__Swap *w, const struct service *svc,
                                const struct map *filled, struct err *why) {
     char name[STATE_NAME_MAX];
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link) {
         if (t->node && !t->node->up)
             continue; /* the swapper itself waits for nodes with affected data */
         if (svc->held ? t->holds || !rule_final(t)
@@ -64,8 +63,7 @@ static int check_tasks_stopped(const Orlop__Swap *w, const struct service *svc,
 static int check_volumes_unused_on_node(const struct node *n, const Orlop__Swap *w,
                                         const struct map *filled, struct err *why) {
     char name[STATE_NAME_MAX];
-    list_each (it, &n->tasks) {
-        const struct task *t = list_entry(it, struct task, node_link);
+    list_each_entry (const struct task, t, &n->tasks, node_link) {
         const char *app = t->service->app->name;
         if (!t->holds || !tenant_same(app, w->app)) continue;
         if (str_eq(app, w->app) && snaps_swap_includes_service(w, t->service->name)) continue;
@@ -138,7 +136,6 @@ int swaps_check_can_advance(const struct state *s, const Orlop__Swap *w, int64_t
     const struct app *a = state_app(s, w->app);
     bool starts = w->phase == ORLOP__SWAP__PHASE__STARTING;
     struct map filled = {0}; /* volumes */
-    void *value;
     int r = 0;
     if (starts && data_only_is_files_only_swap(s, w)) return 0;
     if (starts && (!a || a->removing))
@@ -146,8 +143,7 @@ int swaps_check_can_advance(const struct state *s, const Orlop__Swap *w, int64_t
     for (size_t i = 0; !starts && !r && i < w->n_fills; i++)
         if (*w->fills[i]->place->volume)
             r = map_set(&filled, w->fills[i]->place->volume, w->fills[i]);
-    for (size_t i = 0; a && !r && map_next(&a->services, &i, NULL, &value);) {
-        const struct service *svc = value;
+    map_each_while (a && !r, const struct service, svc, &a->services) {
         if (!starts)
             r = check_tasks_stopped(w, svc, &filled, why);
         else if (swap_starts_service(w, svc->name))

@@ -180,9 +180,8 @@ static bool has_active_source(const struct app *a) {
 
 /* The restored cluster may be a copy beside the original, or have data that the newest commit would migrate again. */
 static int pause_all(struct state *s, struct replaced_state *old) {
-    Orlop__StoredSource *m;
     (void) old;
-    for (size_t i = 0; (m = rows_next(&s->sources, &i));) {
+    map_each (Orlop__StoredSource, m, &s->sources) {
         m->paused = true;
         m->changed_idx = s->applied_idx;
     }

@@ -107,9 +107,8 @@ int preview_sources_preview_changed(struct state *s, const Orlop__Preview *p) {
 }
 
 int preview_sources_update(struct state *s, const char *original) {
-    const Orlop__Preview *p;
     int r = 0;
-    for (size_t i = 0; !r && (p = rows_next(&s->previews, &i));)
+    map_each_while (!r, const Orlop__Preview, p, &s->previews)
         if (str_eq(p->original, original) && sources_find(s, p->app))
             r = derive_source(s, p, sources_find(s, original));
     return r;
@@ -123,9 +122,8 @@ bool preview_sources_same_repository(const Orlop__SourceSettings *a,
 }
 
 int preview_sources_close_all(struct state *s, const char *original) {
-    const Orlop__Preview *p;
     int r = 0;
-    for (size_t i = 0; !r && (p = rows_next(&s->previews, &i));) {
+    map_each_while (!r, const Orlop__Preview, p, &s->previews) {
         if (!p->pull_request || !str_eq(p->original, original)) continue;
         char app[TENANT_FULL_MAX]; /* the row is replaced */
         snprintf(app, sizeof app, "%s", p->app);

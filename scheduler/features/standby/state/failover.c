@@ -19,8 +19,7 @@ int64_t failover_fence_timeout_ms(const struct standby *b, struct err *why) {
         err_say(why, -EPERM, "no lease would stop it on an unreachable node");
         return -1;
     }
-    list_each (it, &b->primary->tasks) {
-        const struct task *t = list_entry(it, struct task, node_link);
+    list_each_entry (const struct task, t, &b->primary->tasks, node_link) {
         if (!standby_service_uses_group_volume(&b->group, t->spec->app, t->def->def)) continue;
 
         const int64_t timeout_ms = fence_timeout_ms(t);
@@ -50,8 +49,7 @@ static bool volumes_are_missing(const struct standby *b) {
 static uint64_t loss_with_missing_volumes_ms(const struct standby *b,
                                              const struct standby_facts *facts) {
     uint64_t stop_ms = 0;
-    list_each (it, &b->primary->tasks) {
-        const struct task *t = list_entry(it, struct task, node_link);
+    list_each_entry (const struct task, t, &b->primary->tasks, node_link) {
         const Orlop__Service *def = t->def->def;
         const uint64_t grace_ms = def->has_stop_grace ? def->stop_grace_ms : DEFAULT_STOP_GRACE_MS;
         const bool may_write = t->status.state == ORLOP__TASK_STATE__RUNNING &&

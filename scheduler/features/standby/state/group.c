@@ -94,8 +94,7 @@ int standby_check_primary_volumes(const struct standby *b, struct err *why) {
 
 int standby_check_covers_all_data(const struct standby *b, struct err *why) {
     for (size_t i = 0; i < b->n_members; i++)
-        list_each (it, &b->members[i]->tasks) {
-            const struct task *t = list_entry(it, struct task, service_link);
+        list_each_entry (const struct task, t, &b->members[i]->tasks, service_link) {
             if (t->node == b->primary && data_in_anonymous_volumes(t) && !t->superseded &&
                 !rule_is_oneshot(t->service))
                 return err_say(why, -ENODATA,
@@ -174,11 +173,8 @@ int standby_check_limit(const struct state *s, const char *app, struct err *why)
 const struct node *standby_choose_node(const struct standby *b, struct err *why) {
     const struct node *best = NULL, *full = NULL;
     struct err last = {0};
-    void *value;
     if (!b->row && standby_check_limit(b->state, b->owner->app->name, why) < 0) return NULL;
-    for (size_t i = 0;
-         map_len(&b->state->nodes) > 1 && map_next(&b->state->nodes, &i, NULL, &value);) {
-        const struct node *n = value;
+    map_each_while (map_len(&b->state->nodes) > 1, const struct node, n, &b->state->nodes) {
         if (n == b->primary || n == b->node || n->mode != ORLOP__NODE_MODE__NODE_ACTIVE ||
             (best && n->n_tasks >= best->n_tasks))
             continue;

@@ -133,12 +133,9 @@ static void add_oneoff_usage(struct quota_use *u, const struct app *a, const str
 }
 
 static void add_all_oneoff_usage(struct quota_use *u, const struct app *a) {
-    void *value;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        const struct service *svc = value;
+    map_each (const struct service, svc, &a->services)
         if (svc->oneoff && !svc->removed && !rule_oneoff_over(svc))
             add_oneoff_usage(u, a, svc->oneoff, svc->name);
-    }
 }
 
 /* The swap of an administrator's test restore into APP, or NULL. A tenant can set App.verification, but not this. */
@@ -152,10 +149,8 @@ static const Orlop__Swap *test_restore_of(const struct state *s, const Orlop__Ap
 /* As quota_sum(), after the request STARTING (may be NULL). */
 static void sum_apps(const struct state *s, const char *tenant, const struct app *but,
                      const struct starting *starting, struct quota_use *ret) {
-    void *value;
     *ret = (struct quota_use){0};
-    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
-        const struct app *a = value;
+    map_each (const struct app, a, &s->apps) {
         if (a->removing || !str_eq(a->spec->app->tenant, tenant)) continue;
         const Orlop__Swap *test = test_restore_of(s, a->spec->app);
         if (a != but && !(test && test->revision == state_revision(a)))
@@ -461,8 +456,7 @@ int quota_check_start(const struct starting *what, struct err *why) {
  * history could block its next run forever. */
 static uint64_t finished_job_runs_bytes(const struct app *a, const Orlop__OneOff *of) {
     uint64_t bytes = 0;
-    void *svc;
-    for (size_t i = 0; of && of->run && map_next(&a->services, &i, NULL, &svc);)
+    map_each_while (of && of->run, struct service, svc, &a->services)
         if (jobs_run_of(svc) && str_eq(jobs_service_name(svc), of->service))
             quota_add(&bytes, quota_lingering_oneoff_disk_bytes(svc), 1);
     return bytes;

@@ -66,12 +66,9 @@ static struct counts count_oneoff(const struct spec *p, const char *service, boo
 
 static struct counts count_oneoffs(const struct app *a) {
     struct counts c = {0};
-    void *value;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        const struct service *svc = value;
+    map_each (const struct service, svc, &a->services)
         if (svc->oneoff)
             add_counts(&c, count_oneoff(svc->oneoff, svc->name, rule_oneoff_over(svc)));
-    }
     return c;
 }
 
@@ -127,9 +124,7 @@ int quota_counts_check(const struct state *s, const struct quota_nodes *q, struc
     const struct counts next =
         q->oneoff ? count_oneoff(q->spec, q->oneoff, false) : count_revision(q->app, q->spec);
     struct counts was = {0}, own = next, all = next;
-    void *value;
-    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
-        const struct app *a = value;
+    map_each (const struct app, a, &s->apps) {
         if (!*a->spec->app->tenant) continue;
         struct counts is = count_oneoffs(a);
         add_counts(a == q->app && !q->oneoff ? &was : &is, count_revision(a, a->spec));

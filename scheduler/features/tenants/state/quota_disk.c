@@ -81,10 +81,8 @@ static bool declares_volume(const struct spec *p, const char *volume) {
 }
 
 static bool app_declares_volume(const struct app *a, const char *volume) {
-    void *value;
     if (declares_volume(a->spec, volume)) return true;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        const struct service *svc = value;
+    map_each (const struct service, svc, &a->services) {
         if (svc->oneoff && !svc->removed && !rule_oneoff_over(svc) &&
             declares_volume(svc->oneoff, volume))
             return true;
@@ -95,10 +93,8 @@ static bool app_declares_volume(const struct app *a, const char *volume) {
 static bool any_app_declares_volume(const struct state *s, const char *volume,
                                     const Orlop__App *next) {
     const struct spec p = {.app = (Orlop__App *) (uintptr_t) next};
-    void *value;
     if (next && declares_volume(&p, volume)) return true;
-    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
-        const struct app *a = value;
+    map_each (const struct app, a, &s->apps) {
         if (a->removing || !tenant_same(a->name, volume)) continue;
         if (!(next && str_eq(a->spec->app->name, next->name)) && app_declares_volume(a, volume))
             return true;

@@ -159,22 +159,17 @@ static void add_service_lingering_usage(struct quota_lingering *l, const struct 
         quota_add(&l->disk_bytes, quota_lingering_oneoff_disk_bytes(svc), 1);
         if (!l->ended || svc->id < l->ended->service->id) l->ended = state_newest(svc, 1);
     }
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
+    list_each_entry (const struct task, t, &svc->tasks, service_link)
         if (!t->newer) add_slot_lingering_usage(l, t, p, piles);
-    }
 }
 
 /* Unsaved data has its own allowance, so that a tenant at its quota can replace a container. */
 static uint64_t unsaved_bytes_over_quota(const struct state *s, const char *name) {
     const Orlop__Tenant *tenant = state_tenant(s, name);
     uint64_t bytes = 0;
-    void *value;
-    for (size_t i = 0; tenant && map_next(&s->unsaved_tasks, &i, NULL, &value);) {
-        const struct task *t = value;
+    map_each_while (tenant, const struct task, t, &s->unsaved_tasks)
         if (str_eq(t->service->app->spec->app->tenant, name))
             quota_add(&bytes, quota_disk_of_task(s, t->def->def), 1);
-    }
     return tenant ? excess(bytes, tenant->disk_bytes) : 0;
 }
 
@@ -205,10 +200,8 @@ static uint64_t count_extra_rollback_ports(const struct app *a, const Orlop__App
 
 uint64_t quota_lingering_ports(const struct state *s, const char *tenant, const Orlop__App *next) {
     uint64_t n = 0;
-    void *value;
     if (s->rules < RULES_BACK_IN_QUOTA) return 0;
-    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
-        const struct app *a = value;
+    map_each (const struct app, a, &s->apps) {
         const Orlop__App *app = a->spec->app;
         if (str_eq(app->tenant, tenant))
             n += count_extra_rollback_ports(a, next && str_eq(app->name, next->name) ? next : app);

@@ -81,10 +81,8 @@ static struct net_use sum_use(const struct state *s, const char *tenant) {
     struct net_use u = net_in_cooldown(s, tenant);
     list_each (it, &s->networks_changed)
         u.subnets += belongs_to(list_entry(it, struct network, changed)->tenant, tenant);
-    list_each (it, &s->services_changed) {
-        const struct service *svc = list_entry(it, struct service, changed);
+    list_each_entry (const struct service, svc, &s->services_changed, changed)
         if (belongs_to(svc->app->spec->app->tenant, tenant)) u.vips += svc->n_vips;
-    }
     return u;
 }
 

@@ -28,10 +28,8 @@ static const Orlop__Swap *active_swap(const struct app *a) {
 }
 
 static bool all_replicas_have_ended(const struct app *a) {
-    void *value;
     if (release_check_no_candidate(a, NULL) < 0 || active_swap(a)) return false;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        const struct service *svc = value;
+    map_each (const struct service, svc, &a->services) {
         if (svc->oneoff) continue;
         const uint32_t last = rule_replicas(svc);
         if (update_is_advancing(svc)) return false;

@@ -106,13 +106,10 @@ static int count_app_volumes(struct count *c, const Orlop__App *a, const Orlop__
 }
 
 static int count_oneoff_volumes(struct count *c, const struct app *a) {
-    void *value;
     int r = 0;
-    for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &value);) {
-        const struct service *svc = value;
+    map_each_while (!r, const struct service, svc, &a->services)
         if (svc->oneoff && !svc->removed && !rule_oneoff_over(svc))
             r = count_app_volumes(c, svc->oneoff->app, spec_find(svc->oneoff, svc->name)->def);
-    }
     return r;
 }
 
@@ -156,10 +153,8 @@ static int count_swap_volumes(struct count *c, const char *tenant, const Orlop__
 }
 
 static int count_desired_volumes(struct count *c, const char *tenant, struct quota_change next) {
-    void *value;
     int r = next.app ? count_app_volumes(c, next.app, next.oneoff) : 0;
-    for (size_t i = 0; !r && map_next(&c->s->apps, &i, NULL, &value);) {
-        const struct app *a = value;
+    map_each_while (!r, const struct app, a, &c->s->apps) {
         const Orlop__App *app = a->spec->app;
         if (a->removing || !str_eq(app->tenant, tenant)) continue;
         bool replaced = next.app && !next.oneoff && str_eq(app->name, next.app->name);
@@ -208,9 +203,7 @@ static int count_existing_copies(struct count *c, const char *tenant) {
 /* Counts the volume copies that apps need, and that no node has yet. */
 static void count_copies_to_create(struct count *c) {
     size_t nodes = map_len(&c->s->nodes);
-    void *value;
-    for (size_t i = 0; map_next(&c->rows, &i, NULL, &value);) {
-        const struct row *r = value;
+    map_each (const struct row, r, &c->rows) {
         c->sum.n++;
         if (r->copies < nodes && r->everywhere)
             add_copies(c, nodes - r->copies, r->size_bytes);

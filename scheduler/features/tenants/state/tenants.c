@@ -248,8 +248,7 @@ static int check_tenant_has_no_volumes(const struct state *s, const char *name, 
 /* Returns -EBUSY if the tenant still owns anything. */
 static int check_tenant_owns_nothing(const struct state *s, const char *name, struct err *why) {
     void *value;
-    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
-        const struct app *a = value;
+    map_each (const struct app, a, &s->apps) {
         if (!str_eq(a->spec->app->tenant, name)) continue;
         if (sandbox_is_app(a->spec->app)) continue; /* the sandboxes feature reports these */
         if (!a->removing) return state_tenant_in_use(why, name, "apps", "down -p", a->name);
@@ -261,8 +260,7 @@ static int check_tenant_owns_nothing(const struct state *s, const char *name, st
         return err_say(why, -EBUSY, "tenant %s has apps: %s is still being removed", name,
                        tenant_bare(a->name));
     }
-    list_each (it, &s->standing) {
-        const struct network *n = list_entry(it, struct network, app_link);
+    list_each_entry (const struct network, n, &s->standing, app_link) {
         if (!str_eq(n->tenant, name)) continue;
         /* The sandbox network is removed with the last sandbox, so report the sandboxes instead. */
         const bool isolated = net_definition(n) && net_definition(n)->isolated;

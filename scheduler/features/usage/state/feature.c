@@ -33,7 +33,7 @@ static int update_account(struct state *s, const Orlop__UsageAccount *m,
 
 static Orlop__UsageAccount *newest_account(const struct state *s, const char *tenant) {
     Orlop__UsageAccount *m, *newest = NULL;
-    for (size_t i = 0; (m = rows_next(&s->usage_accounts, &i));)
+    for (size_t i = 0; (m = map_next_value(&s->usage_accounts, &i));)
         if (str_eq(m->tenant, tenant) &&
             (!newest || m->tenant_created_unix_ms > newest->tenant_created_unix_ms))
             newest = m;
@@ -58,8 +58,7 @@ static int update_tenant_account(struct state *s, const char *tenant,
 }
 
 static void remove_cursors_of_removed_nodes(struct state *s) {
-    Orlop__UsageCursor *c;
-    for (size_t i = 0; (c = rows_next(&s->usage_cursors, &i));) {
+    map_each (Orlop__UsageCursor, c, &s->usage_cursors) {
         if (state_node(s, c->node)) continue;
         map_del(&s->usage_cursors, c->node);
         row_free(c);
@@ -120,8 +119,7 @@ static void free_usage(struct state *s) {
 
 static void remove_expired_accounts(struct state *s) {
     char key[USAGE_KEY_MAX];
-    Orlop__UsageAccount *m;
-    for (size_t i = 0; (m = rows_next(&s->usage_accounts, &i));) {
+    map_each (Orlop__UsageAccount, m, &s->usage_accounts) {
         if (state_tenant(s, m->tenant) ||
             s->now_ms - m->counted_unix_ms <= (int64_t) USAGE_DAYS_KEPT * USAGE_DAY_MS)
             continue;

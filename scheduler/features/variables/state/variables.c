@@ -34,8 +34,7 @@ static size_t charged_bytes(const Orlop__AppVariables *m) {
 
 struct variables_usage variables_usage(const struct state *s, const char *tenant) {
     struct variables_usage u = {0};
-    Orlop__AppVariables *m;
-    for (size_t i = 0; (m = rows_next(&s->variables, &i));) {
+    map_each (Orlop__AppVariables, m, &s->variables) {
         const struct tenant_id owner = tenant_of(m->app);
         const size_t bytes = row_usage(m)->bytes;
         u.all += bytes;
@@ -229,16 +228,14 @@ static void entry_owner(const Orlop__Entry *e, const char **tenant, const char *
 
 /* A later tenant of the same name must not get them. */
 static void remove_variables_of_tenant(struct state *s, const char *tenant) {
-    const Orlop__AppVariables *m;
-    for (size_t i = 0; (m = rows_next(&s->variables, &i));) {
+    map_each (const Orlop__AppVariables, m, &s->variables) {
         const struct tenant_id owner = tenant_of(m->app);
         if (owner.set && str_eq(owner.name, tenant)) free_row(map_del(&s->variables, m->app));
     }
 }
 
 static int clamp_times(struct state *s) {
-    const Orlop__AppVariables *m;
-    for (size_t i = 0; (m = rows_next(&s->variables, &i));)
+    map_each (const Orlop__AppVariables, m, &s->variables)
         for (size_t k = 0; k < m->n_variables; k++)
             if (m->variables[k]->changed_unix_ms > s->now_ms)
                 m->variables[k]->changed_unix_ms = s->now_ms;
