@@ -146,9 +146,8 @@ static int add_saved_vm_state(struct microvm *vm, struct err *err) {
                                           "the saved memory is not from a micro-VM");
         return 0;
     }
-    Orlop__VmSaved *s = vm->order.saved = arena_alloc(&vm->out->arena, sizeof *s);
+    Orlop__VmSaved *s = vm->order.saved = pb_new(&vm->out->arena, vm_saved);
     if (!s) return out_of_memory_error(err);
-    orlop__vm_saved__init(s);
     int32_t *const at[] = {&s->fd_facts, &s->fd_state, &s->fd_memory};
     for (size_t i = 0; i < VM_SAVED__COUNT; i++) {
         int fd = openat(vm->memory, names[i], O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
@@ -281,9 +280,8 @@ static int add_suspend_file(struct microvm *vm, struct err *err) {
 static int add_idle_suspend_config(struct microvm *vm, struct err *err) {
     const Orlop__Service *service = vm->in->task->spec;
     if (!service->suspend_after_ms || service->oneoff) return 0;
-    Orlop__VmSuspend *s = vm->order.suspend = arena_alloc(&vm->out->arena, sizeof *s);
+    Orlop__VmSuspend *s = vm->order.suspend = pb_new(&vm->out->arena, vm_suspend);
     if (!s) return out_of_memory_error(err);
-    orlop__vm_suspend__init(s);
     s->after_ms = service->suspend_after_ms;
     s->stop_signal = vm->out->merged.stop_signal;
     s->fd_state = add_suspend_file(vm, err);

@@ -259,9 +259,8 @@ static void encode_history(const struct route_meter *r, int64_t until_ms, struct
 
 static Orlop__RouteStats *encode_route(struct route_meter *r, const char *name, int64_t until_ms,
                                        struct arena *a) {
-    Orlop__RouteStats *m = arena_alloc(a, sizeof *m);
+    Orlop__RouteStats *m = pb_new(a, route_stats);
     if (!m) return NULL;
-    orlop__route_stats__init(m);
     m->app = r->service->app;
     m->service = r->service->name;
     m->route = arena_strdup(a, name);

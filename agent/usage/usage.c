@@ -246,9 +246,8 @@ static Orlop__HealthLog *encode_health_check_log(struct arena *a, struct probe_l
 }
 
 static bool add_task(struct job *j, const struct task *t) {
-    Orlop__TaskUsage *u = arena_alloc(&j->arena, sizeof *u);
+    Orlop__TaskUsage *u = pb_new(&j->arena, task_usage);
     if (!u) return false;
-    orlop__task_usage__init(u);
     u->task = arena_strdup(&j->arena, t->id);
     struct sandbox *s = &j->sandboxes[j->answer.n_tasks];
     *s = (struct sandbox){.pid = t->run.pid,

@@ -27,8 +27,7 @@ Orlop__RegistryLogin *image_find_registry_login(const struct registry_auths *aut
     if (r < 0 && r != -ENOENT)
         fprintf(stderr, "orlop: warning: %s: trying %s without credentials\n", err.text, image);
     if (r < 0) return NULL;
-    Orlop__RegistryLogin *m = need(arena_alloc(a, sizeof *m));
-    orlop__registry_login__init(m);
+    Orlop__RegistryLogin *m = need(pb_new(a, registry_login));
     m->registry = need(arena_strndup(a, full, strcspn(full, "/")));
     if (l.refresh)
         m->identity_token = need(arena_strdup(a, l.secret));

@@ -78,6 +78,12 @@ char *arena_strndup(struct arena *a, const char *s, size_t n) {
     return p;
 }
 
+void *pb_new_untyped(struct arena *a, const ProtobufCMessageDescriptor *desc) {
+    ProtobufCMessage *m = arena_alloc(a, desc->sizeof_message);
+    if (m) desc->message_init(m);
+    return m;
+}
+
 char *arena_strdup(struct arena *a, const char *s) {
     return arena_strndup(a, s, strlen(s));
 }

@@ -30,6 +30,13 @@ must_use void *arena_alloc(struct arena *a,
 must_use char *arena_strdup(struct arena *a, const char *s);
 must_use char *arena_strndup(struct arena *a, const char *s, size_t n); /* all N bytes and a NUL */
 
+/* A message of type DESC with its default values; NULL over budget. */
+must_use void *pb_new_untyped(struct arena *a, const ProtobufCMessageDescriptor *desc);
+/* The same for the message with the lower-case NAME, such as task_status. Its unpack function gives the C type. */
+#define pb_new(a, name)                                                                            \
+    ((typeof(orlop__##name##__unpack(NULL, 0, NULL))) pb_new_untyped(                              \
+        a, &orlop__##name##__descriptor))
+
 /* Unpack a message of type DESC from DATA; NULL when malformed or over budget. The message lives
  * until arena_fini. Strings are guaranteed to be UTF-8 without NUL (checked over the whole tree).
  */

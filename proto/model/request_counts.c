@@ -39,9 +39,8 @@ static uint32_t quantile_ms(const struct request_counts *c, uint64_t requests, d
 }
 
 Orlop__RequestCounts *request_counts_encode(struct request_counts *c, struct arena *a) {
-    Orlop__RequestCounts *m = arena_alloc(a, sizeof *m);
+    Orlop__RequestCounts *m = pb_new(a, request_counts);
     if (!m) return NULL;
-    orlop__request_counts__init(m);
     for (size_t i = 0; i < REQUEST_CLASSES; i++) m->requests += c->statuses[i];
     m->statuses = c->statuses;
     m->n_statuses = REQUEST_CLASSES;
@@ -71,9 +70,8 @@ void revision_counts_encode(struct revision_counts v[static REQUEST_REVISIONS], 
                             Orlop__RouteStats *out) {
     out->revisions = arena_alloc(a, REQUEST_REVISIONS * sizeof *out->revisions);
     for (size_t i = 0; out->revisions && i < REQUEST_REVISIONS && v[i].revision; i++) {
-        Orlop__RevisionStats *m = arena_alloc(a, sizeof *m);
+        Orlop__RevisionStats *m = pb_new(a, revision_stats);
         if (!m) return;
-        orlop__revision_stats__init(m);
         m->revision = v[i].revision;
         m->last_unix_ms = v[i].last_ms;
         m->total = request_counts_encode(&v[i].counts, a);

@@ -231,9 +231,8 @@ static void add_image(const struct comparison *c, const Orlop__Service *def) {
     for (size_t i = 0; i < c->plan->n_images; i++)
         if (str_eq(c->plan->images[i]->digest, def->image_digest)) return;
 
-    Orlop__RevisionImage *image = arena_alloc(c->arena, sizeof *image);
+    Orlop__RevisionImage *image = pb_new(c->arena, revision_image);
     if (!image) return;
-    orlop__revision_image__init(image);
     image->service = def->name;
     image->image = def->image;
     image->digest = def->image_digest;

@@ -140,9 +140,8 @@ static int add_seccomp_filter(struct request *q, const Orlop__GuestStart *s, str
 /* Takes ownership of FD. */
 static int set_stdin(struct request *q, int fd, struct err *err) {
     const int index = add_fd(q, fd);
-    Orlop__SandboxStreams *own = arena_alloc(q->arena, sizeof *own);
+    Orlop__SandboxStreams *own = pb_new(q->arena, sandbox_streams);
     if (!own) return err_set(err, -ENOMEM, "standard input");
-    orlop__sandbox_streams__init(own);
     own->fd_stdin = index;
     own->fd_stdout = own->fd_stderr = -1;
     q->spec->attached = own;

@@ -62,9 +62,8 @@ static size_t select_tasks(const struct state *s, const Orlop__TaskListRequest *
 static Orlop__Mount *describe_mount(struct arena *a, const struct task *t, const Orlop__Mount *m) {
     const Orlop__Volume *v =
         m->kind == ORLOP__MOUNT__KIND__VOLUME ? spec_volume(t->spec, m->source) : NULL;
-    Orlop__Mount *out = arena_alloc(a, sizeof *out);
+    Orlop__Mount *out = pb_new(a, mount);
     if (!out) return NULL;
-    orlop__mount__init(out);
     out->kind = m->kind;
     out->source = v ? v->name : m->source;
     out->target = m->target;
@@ -74,9 +73,8 @@ static Orlop__Mount *describe_mount(struct arena *a, const struct task *t, const
 
 static Orlop__TaskPlaces *describe_networks_and_mounts(struct arena *a, const struct task *t) {
     const Orlop__Service *def = t->def->def;
-    Orlop__TaskPlaces *out = arena_alloc(a, sizeof *out);
+    Orlop__TaskPlaces *out = pb_new(a, task_places);
     if (!out) return NULL;
-    orlop__task_places__init(out);
     out->network_mode = def->network_mode;
     out->network_of = def->network_of;
     out->expose = def->expose;

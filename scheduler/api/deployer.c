@@ -252,9 +252,8 @@ static int restrict_build_request(const struct deployer *d, void *req) {
     int r = check_may_build(d);
     if (r <= 0) return r;
 
-    Orlop__UnprivilegedBuild *m = arena_alloc(d->arena, sizeof *m);
+    Orlop__UnprivilegedBuild *m = pb_new(d->arena, unprivileged_build);
     if (!m) return err_say(d->why, -ENOMEM, "out of memory");
-    orlop__unprivileged_build__init(m);
     m->app = d->name;
     ((Orlop__BuildNode *) req)->unprivileged = m;
 

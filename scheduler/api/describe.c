@@ -55,12 +55,6 @@ bool describe_is_gated(const struct describe *d, const struct service *svc) {
     return !d->last_good && update_is_blocked(svc);
 }
 
-static void *fresh(struct describe *d, const ProtobufCMessageDescriptor *desc) {
-    ProtobufCMessage *m = arena_alloc(&d->arena, desc->sizeof_message);
-    if (m) protobuf_c_message_init(desc, m);
-    return m;
-}
-
 /* --- a task ---------------------------------------------------------------------------------- */
 
 static void trouble_of_end(const struct task *t, struct err *ret) {
@@ -208,7 +202,7 @@ Orlop__TaskInfo *describe_task(struct describe *d, const struct task *t) {
     const Orlop__Service *def = t->def->def;
     size_t bytes = bytes_of_labels(def->labels, def->n_labels) +
                    bytes_of_labels(def->service_labels, def->n_service_labels) + 2 * def->n_ports;
-    Orlop__TaskInfo *out = fresh(d, &orlop__task_info__descriptor);
+    Orlop__TaskInfo *out = pb_new(&d->arena, task_info);
     if (!out || !describe_repeats(d, bytes)) return NULL;
     char name[STATE_NAME_MAX], container[STATE_CONTAINER_MAX];
     out->addresses = net_ipv6_task_addresses(d->s, t, &d->arena);
@@ -450,7 +444,7 @@ static bool fill_vips(struct describe *d, const struct service *svc, Orlop__Serv
     for (size_t i = 0; out->vips && i < svc->n_vips; i++) {
         const struct network *n = state_network(d->s, svc->vips[i].network);
         if (!n || n->macvlan || !svc->vips[i].address) continue;
-        Orlop__KeyValue *v = out->vips[out->n_vips++] = fresh(d, &orlop__key_value__descriptor);
+        Orlop__KeyValue *v = out->vips[out->n_vips++] = pb_new(&d->arena, key_value);
         if (!v) return false;
         v->key = n->name;
         v->value = arena_strdup(&d->arena, str_from_ipv4(svc->vips[i].address, quad));
@@ -460,7 +454,7 @@ static bool fill_vips(struct describe *d, const struct service *svc, Orlop__Serv
 }
 
 Orlop__ServiceStatus *describe_service(struct describe *d, const struct service *svc, bool tasks) {
-    Orlop__ServiceStatus *out = fresh(d, &orlop__service_status__descriptor);
+    Orlop__ServiceStatus *out = pb_new(&d->arena, service_status);
     if (!out) return NULL;
     struct census c = {0};
     list_each (it, &svc->tasks) count(&c, d, list_entry(it, struct task, service_link));

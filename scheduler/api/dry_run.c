@@ -100,9 +100,8 @@ static int add_change(struct dry *y, const struct task *was, const struct task *
     const struct task *t = is ? is : was;
     char name[STATE_NAME_MAX];
     if (y->m.n_changes == y->room) return -ENOMEM;
-    Orlop__DryRunChange *c = arena_alloc(&y->d.arena, sizeof *c);
+    Orlop__DryRunChange *c = pb_new(&y->d.arena, dry_run_change);
     if (!c) return -ENOMEM;
-    orlop__dry_run_change__init(c);
     c->what = classify_change(was, is);
     c->name = arena_strdup(&y->d.arena, state_task_name(t, name));
     c->service = arena_strdup(&y->d.arena, t->service->name);

@@ -17,9 +17,8 @@
 static Orlop__NetworkContainer *describe_container(struct arena *a, const struct task *t,
                                                    uint32_t address) {
     char name[STATE_NAME_MAX], text[STR_IPV4_MAX], id[STATE_CONTAINER_MAX];
-    Orlop__NetworkContainer *m = arena_alloc(a, sizeof *m);
+    Orlop__NetworkContainer *m = pb_new(a, network_container);
     if (!m) return NULL;
-    orlop__network_container__init(m);
     m->name = arena_strdup(a, state_task_name(t, name));
     m->task = t->id;
     m->container = arena_strdup(a, task_container(t, id));
@@ -59,9 +58,8 @@ static Orlop__NetworkInfo *describe_network(const struct state *s, struct arena 
                                             const struct network *n, const struct app *only,
                                             bool whole) {
     char address[STR_IPV4_MAX], subnet[STR_IPV4_MAX + 4];
-    Orlop__NetworkInfo *m = arena_alloc(a, sizeof *m);
+    Orlop__NetworkInfo *m = pb_new(a, network_info);
     if (!m) return NULL;
-    orlop__network_info__init(m);
     m->name = n->name;
     if (n->app) m->app = (char *) (uintptr_t) tenant_bare(n->app->name);
     snprintf(subnet, sizeof subnet, "%s/%u", str_from_ipv4(n->subnet, address), n->prefix_len);

@@ -215,9 +215,8 @@ static bool is_published_on_every_node(const Orlop__Port *p) {
 }
 
 static Orlop__Service *copy_with_only_cluster_ports(const Orlop__Service *from, struct arena *a) {
-    Orlop__Service *s = arena_alloc(a, sizeof *s);
+    Orlop__Service *s = pb_new(a, service);
     if (!s) return NULL;
-    orlop__service__init(s);
     s->name = from->name;
     s->ports = arena_alloc(a, (from->n_ports + 1) * sizeof *s->ports);
     for (size_t i = 0; s->ports && i < from->n_ports; i++)

@@ -73,9 +73,8 @@ Orlop__Service *redact_service(struct arena *a, const Orlop__Service *def) {
 
 /* Omits the digest too: a short password could be brute-forced from it. */
 static Orlop__Content *redact_secret_or_config(struct arena *a, const Orlop__Content *c) {
-    Orlop__Content *ret = arena_alloc(a, sizeof *ret);
+    Orlop__Content *ret = pb_new(a, content);
     if (!ret) return NULL;
-    orlop__content__init(ret);
     ret->name = c->name;
     ret->external = c->external;
     return ret;

@@ -41,9 +41,8 @@ static int fill_cas(const struct state *s, struct arena *a, Orlop__Cluster *m) {
     m->cas = arena_alloc(a, IDENTITIES_CAS_MAX * sizeof(void *));
     if (!m->cas) return -ENOMEM;
     for (size_t i = 0; (ca = identities_next(&s->identities.cas, &i));) {
-        Orlop__ClusterCa *out = m->cas[m->n_cas++] = arena_alloc(a, sizeof *out);
+        Orlop__ClusterCa *out = m->cas[m->n_cas++] = pb_new(a, cluster_ca);
         if (!out) return -ENOMEM;
-        orlop__cluster_ca__init(out);
         out->name = ca->name;
         out->created_unix_ms = ca->created_unix_ms;
         out->in_use = count_principals_using_ca(s, ca->name);
@@ -58,9 +57,8 @@ static int fill_principals(const struct state *s, struct arena *a, Orlop__Cluste
     if (!m->principals) return -ENOMEM;
     for (size_t i = 0; (p = identities_next(table, &i));) {
         if (p->removed_unix_ms) continue;
-        Orlop__PrincipalInfo *out = m->principals[m->n_principals++] = arena_alloc(a, sizeof *out);
+        Orlop__PrincipalInfo *out = m->principals[m->n_principals++] = pb_new(a, principal_info);
         if (!out) return -ENOMEM;
-        orlop__principal_info__init(out);
         out->name = p->name;
         out->role = p->role;
         out->ca = p->ca;

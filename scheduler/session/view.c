@@ -93,11 +93,8 @@ static void close_part(struct build *b, bool more) {
 }
 
 static void *fresh(struct build *b, const ProtobufCMessageDescriptor *desc) {
-    ProtobufCMessage *m = arena_alloc(&b->arena, desc->sizeof_message);
-    if (m)
-        protobuf_c_message_init(desc, m);
-    else
-        b->error = -ENOMEM;
+    void *m = pb_new_untyped(&b->arena, desc);
+    if (!m) b->error = -ENOMEM;
     return m;
 }
 

@@ -125,9 +125,8 @@ static const char *state_of(const struct node *n) {
 }
 
 static Orlop__SimNode *describe_node(const struct node *n, struct arena *a) {
-    Orlop__SimNode *d = arena_alloc(a, sizeof *d);
+    Orlop__SimNode *d = pb_new(a, sim_node);
     if (!d) return NULL;
-    orlop__sim_node__init(d);
     d->name = n->name;
     d->state = (char *) (uintptr_t) state_of(n);
     d->cpu_millis = n->inventory->cpu_millis;

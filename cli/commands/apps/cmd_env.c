@@ -193,8 +193,7 @@ static int read_value(Orlop__Variable *v, struct arena *a) {
 }
 
 static Orlop__Variable *file_named(const char *path, struct arena *a) {
-    Orlop__Variable *v = need(arena_alloc(a, sizeof *v));
-    orlop__variable__init(v);
+    Orlop__Variable *v = need(pb_new(a, variable));
     while (str_starts(path, "./")) path += strlen("./");
     v->name = need(arena_strdup(a, path));
     v->file = true;

@@ -6,8 +6,7 @@
 #include "proto/base/mem.h"
 
 Orlop__Variable *env_parse_pair(const char *pair, struct arena *a) {
-    Orlop__Variable *v = need(arena_alloc(a, sizeof *v));
-    orlop__variable__init(v);
+    Orlop__Variable *v = need(pb_new(a, variable));
     v->name = need(arena_strdup(a, pair));
     char *equals = strchr(v->name, '=');
     if (equals) {

@@ -54,8 +54,7 @@ struct job {
 
 /* The build reads the layers from the store. */
 static Orlop__ImageInfo *new_image_info(const char *digest, struct arena *a) {
-    Orlop__ImageInfo *m = need(arena_alloc(a, sizeof *m));
-    orlop__image_info__init(m);
+    Orlop__ImageInfo *m = need(pb_new(a, image_info));
     m->digest = need(arena_strdup(a, digest));
     return m;
 }

@@ -129,12 +129,10 @@ static int add_volume(const struct conversion *c, char *key, char *root) {
         return cli_fail(EXIT_MANIFEST, "rename the volume %s: the bind mount %s needs that name",
                         key, root);
 
-    Orlop__KeyValue *label = need(arena_alloc(c->arena, sizeof *label));
-    orlop__key_value__init(label);
+    Orlop__KeyValue *label = need(pb_new(c->arena, key_value));
     label->key = path_label;
     label->value = root;
-    Orlop__Volume *v = need(arena_alloc(c->arena, sizeof *v));
-    orlop__volume__init(v);
+    Orlop__Volume *v = need(pb_new(c->arena, volume));
     v->key = key;
     v->name = keep(c, mem_printf("%s_%s", c->app->name, key));
     v->labels = append(c, NULL, &v->n_labels, label);
@@ -207,8 +205,7 @@ static void warn_if_file_is_missing(const struct conversion *c, const Orlop__Mou
 
 static void add_mount_of_files(const struct conversion *c, Orlop__Service *s,
                                const Orlop__Mount *m) {
-    Orlop__Mount *files = need(arena_alloc(c->arena, sizeof *files));
-    orlop__mount__init(files);
+    Orlop__Mount *files = need(pb_new(c->arena, mount));
     files->kind = ORLOP__MOUNT__KIND__BIND;
     files->source = m->source;
     files->target = keep(c, mem_printf(CHECKOUT_MOUNT_FILES "%s", m->target));
@@ -232,8 +229,7 @@ static int convert_mount(const struct conversion *c, Orlop__Service *s, size_t i
     /* A top-level name is repeated in its volume, because it may be a file. */
     const char *inner = subpath_of(c->directory, root) ? bind->source + strlen(root)
                                                        : bind->source + (strrchr(root, '/') - root);
-    Orlop__Mount *m = s->mounts[index] = need(arena_alloc(c->arena, sizeof *m));
-    orlop__mount__init(m);
+    Orlop__Mount *m = s->mounts[index] = need(pb_new(c->arena, mount));
     m->kind = ORLOP__MOUNT__KIND__VOLUME;
     m->source = key;
     m->subpath = keep(c, mem_printf(CHECKOUT_MOUNT_DIRECTORY "%s", inner));

@@ -137,10 +137,8 @@ char *worker_find_error_in_log(struct source_worker *w, const char *const words[
 
 static int deploy(struct source_worker *w, Orlop__SourceResult *result, struct err *err) {
     static char rejected[] = "rejected";
-    Orlop__SourceRun *run = need(arena_alloc(&w->arena, sizeof *run));
-    orlop__source_run__init(run);
-    run->commit = need(arena_alloc(&w->arena, sizeof *run->commit));
-    orlop__commit__init(run->commit);
+    Orlop__SourceRun *run = need(pb_new(&w->arena, source_run));
+    run->commit = need(pb_new(&w->arena, commit));
     run->result = rejected;
     w->commit = run->commit;
     int r = git_check_out(w, run->commit, err);

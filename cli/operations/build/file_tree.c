@@ -105,8 +105,7 @@ static int add_link(struct file_tree *t, const struct walk_entry *e, uint8_t *re
 }
 
 static void add_entry(struct level *l, const struct walk_entry *e, uint8_t *hash) {
-    Orlop__BuildEntry *m = need(arena_alloc(&l->tree->arena, sizeof *m));
-    orlop__build_entry__init(m);
+    Orlop__BuildEntry *m = need(pb_new(&l->tree->arena, build_entry));
     m->name = (ProtobufCBinaryData){strlen(e->name),
                                     (uint8_t *) need(arena_strdup(&l->tree->arena, e->name))};
     m->mode = S_ISLNK(e->st.st_mode) ? S_IFLNK : e->st.st_mode;

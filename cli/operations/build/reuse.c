@@ -39,8 +39,7 @@ static void *append(struct arena *a, const void *list, size_t *n, void *item) {
 
 Orlop__SourceBuild *build_reuse_begin(struct build_reuse *r, const struct compose_build *what,
                                       const Orlop__BuildSpec *spec) {
-    Orlop__SourceBuild *m = need(arena_alloc(r->arena, sizeof *m));
-    orlop__source_build__init(m);
+    Orlop__SourceBuild *m = need(pb_new(r->arena, source_build));
     m->inputs = need(arena_alloc(r->arena, FILES_HEX));
     hash_inputs(what, spec, m->inputs);
     return m;

@@ -33,9 +33,7 @@ static ProtobufCBinaryData copy_bytes(struct arena *a, const char *data, size_t 
 static int scan_context_directory(struct file_tree *files, char *name, const char *dir,
                                   const char *dockerfile, Orlop__BuildSpec *spec, struct err *err) {
     auto_strv struct strv ignored = {0};
-    Orlop__BuildTree *t = spec->trees[spec->n_trees++] =
-        need(arena_alloc(&files->arena, sizeof *t));
-    orlop__build_tree__init(t);
+    Orlop__BuildTree *t = spec->trees[spec->n_trees++] = need(pb_new(&files->arena, build_tree));
     if (name) t->name = name;
     t->hash =
         (ProtobufCBinaryData){FILE_TREE_HASH, need(arena_alloc(&files->arena, FILE_TREE_HASH))};
@@ -71,8 +69,7 @@ static int add_secrets(const struct compose_build *b, struct arena *a, Orlop__Bu
         size_t len = s->file ? 0 : strlen(data);
         int r = s->file ? files_read_secret(s->file, &data, &len) : 0;
         if (r < 0) return err_set(err, r, "cannot read the secret %s", s->file);
-        Orlop__BuildSecret *m = spec->secrets[spec->n_secrets++] = need(arena_alloc(a, sizeof *m));
-        orlop__build_secret__init(m);
+        Orlop__BuildSecret *m = spec->secrets[spec->n_secrets++] = need(pb_new(a, build_secret));
         m->id = need(arena_strdup(a, s->id));
         m->value = copy_bytes(a, data, len);
     }

@@ -195,8 +195,7 @@ char *oneoff_convert_service(const struct oneoff *o, Orlop__App *app, struct are
                              char **ret_container) {
     Orlop__Service *s = oneoff_find_service(o, app);
     ensure(s);
-    Orlop__OneOff *of = need(arena_alloc(a, sizeof *of));
-    orlop__one_off__init(of);
+    Orlop__OneOff *of = need(pb_new(a, one_off));
     of->service = s->name;
     of->remove = o->remove;
     of->attached = o->attached;

@@ -380,7 +380,7 @@ static int load_images(struct operation *op) {
     if (r < 0) return r;
     const Orlop__Snapshot *state = restore_of(op)->plan.state;
     for (size_t i = 0; i < state->n_images; i++) {
-        Orlop__KeyValue *name = pb_list_new(&op->arena, &orlop__key_value__descriptor);
+        Orlop__KeyValue *name = pb_new(&op->arena, key_value);
         if (!name || !pb_list_has(c->images, c->n_images, state->images[i]->digest)) continue;
         name->key = state->images[i]->name;
         name->value = state->images[i]->digest;

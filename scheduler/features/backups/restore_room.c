@@ -31,7 +31,7 @@ void restore_room_record_sizes(struct arena *a, const Orlop__BackupCatalog *c,
             char *node = c->apps[i]->uploads[k]->node;
             const uint64_t bytes = bytes_on_node(c->apps[i], node);
             Orlop__BackupRestoreSize *m = map_get(&by_node, node);
-            if (!m && (m = pb_list_new(a, &orlop__backup_restore_size__descriptor))) {
+            if (!m && (m = pb_new(a, backup_restore_size))) {
                 a->exhausted |= map_set(&by_node, node, m) < 0;
                 PB_LIST_ADD(a, record, restore_sizes, m);
             }

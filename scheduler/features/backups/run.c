@@ -230,8 +230,7 @@ static int app_saved(struct operation *op) {
 }
 
 static Orlop__BackupParent *find_parent(struct backup_run *x, const char *node) {
-    Orlop__BackupParent *parent =
-        x->parents ? pb_list_new(&x->op.base.arena, &orlop__backup_parent__descriptor) : NULL;
+    Orlop__BackupParent *parent = x->parents ? pb_new(&x->op.base.arena, backup_parent) : NULL;
     for (size_t i = 0; parent && i < x->parents->n_snapshots; i++) {
         const Orlop__BackupDataSnapshot *m = x->parents->snapshots[i];
         if (str_eq(m->app, x->app->status->app) && str_eq(m->node, node))
@@ -272,7 +271,7 @@ static int group_parts_by_node_and_upload(struct operation *op) {
     if (!snap) return err_say(&op->err, -ENOMEM, "cannot copy the snapshot's description");
     for (size_t i = 0; i < snap->n_parts; i++) {
         if (!u || !str_eq(u->node, snap->parts[i]->node)) {
-            if (!(u = pb_list_new(a, &orlop__backup_upload__descriptor))) return -ENOMEM;
+            if (!(u = pb_new(a, backup_upload))) return -ENOMEM;
             u->node = snap->parts[i]->node;
             PB_LIST_ADD(a, x->app, uploads, u);
         }
@@ -512,10 +511,8 @@ static int run_next_backup_step(struct operation *op) {
     op->on_error = backup_failed;
     x->tries = x->changed_tries = 0;
     if (name) {
-        x->app = pb_list_new(&op->arena, &orlop__backup_app__descriptor);
-        if (!x->app ||
-            !(x->app->status = pb_list_new(&op->arena, &orlop__backup_app_status__descriptor)))
-            return -ENOMEM;
+        x->app = pb_new(&op->arena, backup_app);
+        if (!x->app || !(x->app->status = pb_new(&op->arena, backup_app_status))) return -ENOMEM;
         x->app->status->app = name;
         return capture_app(op);
     }

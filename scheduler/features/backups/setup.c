@@ -128,8 +128,8 @@ static int adopt_repository(struct operation *op) {
     x->change.settings->paused = false;
     x->change.settings->since_unix_ms =
         same ? old->settings->since_unix_ms : sched_now_ms(op->sched);
-    x->change.record = same ? arena_copy(&op->arena, &old->record->base)
-                            : pb_list_new(&op->arena, &orlop__backup_record__descriptor);
+    x->change.record =
+        same ? arena_copy(&op->arena, &old->record->base) : pb_new(&op->arena, backup_record);
     /* The copy may lack the last backups, so the record starts anew. It does not reuse their numbers. */
     if (own_copy && x->change.record) x->change.record->attempt = old->record->attempt;
     r = op_list_backup_nodes(op, &x->nodes);

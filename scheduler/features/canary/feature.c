@@ -245,9 +245,8 @@ static void explain_canary(struct why *w, const struct service *svc) {
 static Orlop__CanaryInfo *describe_canary(struct describe *d, const struct service *svc) {
     const struct canary_tally tally =
         canary_reports_sum(feature_data(d->sched, &canary_feature), svc);
-    Orlop__CanaryInfo *m = arena_alloc(&d->arena, sizeof *m);
+    Orlop__CanaryInfo *m = pb_new(&d->arena, canary_info);
     if (!m) return NULL;
-    orlop__canary_info__init(m);
     m->app = svc->app->spec->app->name;
     m->service = svc->name;
     m->revision = svc->app->spec->revision;

@@ -88,7 +88,7 @@ static Orlop__DataInfo *describe_entry(struct data_listing *x, const Orlop__Data
     const bool for_tenant = tenant_of(x->request->app).set;
     char command[ERR_TEXT_MAX];
     struct arena *a = &x->op.arena;
-    Orlop__DataInfo *m = pb_list_new(a, &orlop__data_info__descriptor);
+    Orlop__DataInfo *m = pb_new(a, data_info);
     if (!m) return NULL;
     m->name =
         arena_strdup(a, for_tenant && e->kind != DATA_KIND(BIND) ? tenant_bare(e->name) : e->name);
@@ -163,7 +163,7 @@ static void add_standby_only_volumes(struct data_listing *x) {
             continue;
         for (size_t k = 0; k < row->ready->n_parts; k++) {
             const Orlop__SnapPart *p = row->ready->parts[k];
-            Orlop__DataInfo *m = pb_list_new(a, &orlop__data_info__descriptor);
+            Orlop__DataInfo *m = pb_new(a, data_info);
             if (!m) return;
             m->name =
                 arena_strdup(a, for_tenant ? tenant_bare(p->place->volume) : p->place->volume);
@@ -204,7 +204,7 @@ static void add_paused_sandbox(struct data_listing *x, const Orlop__Sandbox *san
     const int saved = sandbox_check_saved_disk(s, sandbox->tenant, sandbox->snapshot, NULL);
     const char *owner = tenant_of(x->request->app).set ? "" : sandbox->tenant;
     struct arena *a = &x->op.arena;
-    Orlop__DataInfo *m = pb_list_new(a, &orlop__data_info__descriptor);
+    Orlop__DataInfo *m = pb_new(a, data_info);
     if (!m) return;
     m->name =
         backup_printf(a, "%s%s%.*s", owner, *owner ? "@" : "", SANDBOX_SHORT_ID_LEN, sandbox->id);
@@ -247,7 +247,7 @@ static Orlop__DataInfo *add_nested_mount_entry(struct data_listing *x, const Orl
         x->response.omitted++;
         return NULL;
     }
-    Orlop__DataInfo *m = pb_list_new(a, &orlop__data_info__descriptor);
+    Orlop__DataInfo *m = pb_new(a, data_info);
     if (!m) return NULL;
     m->name = backup_printf(a, "%s/%s", bind->name, path);
     m->kind = kind;
@@ -312,8 +312,7 @@ static int add_entry_to_size_request(struct data_listing *x, const Orlop__DataEn
     char owner[TENANT_FULL_MAX];
     if (data_is_loss(e)) return 0;
     Orlop__DataSizesRequest *q = map_get(&x->requests, e->node);
-    if (!q && !(q = pb_list_new(&x->op.arena, &orlop__data_sizes_request__descriptor)))
-        return -ENOMEM;
+    if (!q && !(q = pb_new(&x->op.arena, data_sizes_request))) return -ENOMEM;
     if (!q->n_entries)
         q->owner = arena_strdup(&x->op.arena, tenant_beside(x->request->app, "", owner));
     PB_LIST_ADD(&x->op.arena, q, entries, e);

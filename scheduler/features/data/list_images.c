@@ -88,7 +88,7 @@ static Orlop__DataInfo *describe_image_entry(const struct image_listing *x,
     const char *owner = tenant_of(x->request->app).set ? "" : h->app->tenant;
     char label[IMAGE_LABEL_MAX], app[TENANT_FULL_MAX];
     struct arena *a = x->arena;
-    Orlop__DataInfo *m = pb_list_new(a, &orlop__data_info__descriptor);
+    Orlop__DataInfo *m = pb_new(a, data_info);
     if (!m) return NULL;
 
     m->kind = kind;

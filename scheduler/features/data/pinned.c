@@ -50,7 +50,7 @@ int pinned_add_service_note(struct describe *d, const struct service *svc,
 }
 
 static Orlop__PinnedService *describe_pinned_service(const struct task *t, struct arena *a) {
-    Orlop__PinnedService *m = pb_list_new(a, &orlop__pinned_service__descriptor);
+    Orlop__PinnedService *m = pb_new(a, pinned_service);
     if (!m) return NULL;
     m->app = arena_strdup(a, tenant_bare(t->service->app->name));
     m->service = t->service->name;

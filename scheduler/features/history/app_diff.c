@@ -235,9 +235,8 @@ static bool add_change(Orlop__AppDiff *d, struct arena *a, const char *path,
     if (before && after && str_eq(before->value, after->value)) return true;
     d->truncated = d->n_changes == APP_DIFF_CHANGES_MAX;
     if (d->truncated) return true;
-    Orlop__AppChange *m = arena_alloc(a, sizeof *m);
+    Orlop__AppChange *m = pb_new(a, app_change);
     if (!m) return false;
-    orlop__app_change__init(m);
     m->path = arena_strdup(a, path);
     m->kind = !before ? added : after ? changed : removed;
     m->redacted = (before && before->secret) || (after && after->secret);

@@ -45,9 +45,8 @@ static int add_if_superseded(void *ctx, const struct image_holder *h) {
         return 0;
     }
 
-    m = arena_alloc(x->arena, sizeof *m);
+    m = pb_new(x->arena, superseded_image);
     if (!m) return -ENOMEM;
-    orlop__superseded_image__init(m);
     m->digest = h->digest;
     m->age_ms = age_ms;
     return map_set(&x->found, h->digest, m);

@@ -16,9 +16,8 @@ static const struct {
 } rate_limits[OWN_ROUTES] = {[OWN_ROUTE_API] = {100, 200}, [OWN_ROUTE_WEBHOOKS] = {20, 200}};
 
 Orlop__Route *own_route_new(const struct state *s, enum own_route kind, struct arena *a) {
-    Orlop__Route *r = arena_alloc(a, sizeof *r);
+    Orlop__Route *r = pb_new(a, route);
     if (!r) return NULL;
-    orlop__route__init(r);
     r->host = own_host(ingress_settings(s)->routing, kind);
     r->port = own_route_port(kind);
     return r;

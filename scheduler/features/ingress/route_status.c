@@ -170,9 +170,8 @@ static char *url_of(struct describe *d, const Orlop__Route *r) {
 Orlop__RouteInfo *describe_route(struct describe *d, const struct service *svc,
                                  const Orlop__Route *r, uint32_t serving) {
     static char nobody[] = "no container of the service is ready: requests get 503";
-    Orlop__RouteInfo *m = arena_alloc(&d->arena, sizeof *m);
+    Orlop__RouteInfo *m = pb_new(&d->arena, route_info);
     if (!m) return NULL;
-    orlop__route_info__init(m);
     m->app = (char *) (uintptr_t) tenant_bare(svc->app->name);
     m->service = svc->name;
     if (!(m->route = without_options(d, r))) return NULL;
@@ -207,9 +206,8 @@ Orlop__RouteInfo *describe_own_route(struct describe *d, enum own_route kind) {
     static char names[OWN_ROUTES][16] = {[OWN_ROUTE_API] = "(api)",
                                          [OWN_ROUTE_WEBHOOKS] = "(webhooks)",
                                          [OWN_ROUTE_SANDBOXES] = "(sandboxes)"};
-    Orlop__RouteInfo *m = arena_alloc(&d->arena, sizeof *m);
+    Orlop__RouteInfo *m = pb_new(&d->arena, route_info);
     if (!m) return NULL;
-    orlop__route_info__init(m);
     m->service = names[kind];
     if (!(m->route = own_route_new(d->s, kind, &d->arena))) return NULL;
     m->url = url_of(d, m->route);

@@ -22,9 +22,8 @@ uint64_t view_proxy_version(const struct state *s) {
 int view_proxy(const struct node *node, struct arena *a, Orlop__Wanted *out) {
     const Orlop__StoredRouting *m = ingress_settings(node->state);
     if (!ingress_is_proxy(node->state, node->name)) return 0;
-    Orlop__ViewProxy *ret = out->proxy = arena_alloc(a, sizeof *ret);
+    Orlop__ViewProxy *ret = out->proxy = pb_new(a, view_proxy);
     if (!ret) return -ENOMEM;
-    orlop__view_proxy__init(ret);
     ret->draining = node->mode == ORLOP__NODE_MODE__NODE_DRAINING;
     ret->http_port = m->routing->http_port;
     ret->https_port = m->routing->https_port;
@@ -94,9 +93,8 @@ static int add_pem(const struct service *svc, struct arena *a, Orlop__ViewRouteN
 
 static int add_route_to_proxy_view(const struct service *svc, const struct spec_service *before,
                                    Orlop__Route *r, struct arena *a, Orlop__ViewService *out) {
-    Orlop__ViewRouteName *m = arena_alloc(a, sizeof *m);
+    Orlop__ViewRouteName *m = pb_new(a, view_route_name);
     if (!m) return -ENOMEM;
-    orlop__view_route_name__init(m);
     out->routes[out->n_routes++] = m;
     m->route = r;
     m->suspends = routes_active_definition(svc)->def->suspend_after_ms ||

@@ -60,9 +60,8 @@ Orlop__JobRun *describe_run(struct describe *d, const struct service *run) {
     const struct task *t = jobs_task_of_run(run);
     struct schedule when = {0};
     char at[ZONE_TEXT_MAX];
-    Orlop__JobRun *m = arena_alloc(&d->arena, sizeof *m);
+    Orlop__JobRun *m = pb_new(&d->arena, job_run);
     if (!m) return NULL;
-    orlop__job_run__init(m);
     if (job) (void) jobs_schedule(job, &when); /* UTC if the service no longer has a schedule */
     m->name = (char *) (uintptr_t) jobs_container_name(run);
     m->number = of->run;
@@ -83,9 +82,8 @@ static Orlop__JobInfo *describe_job_runs(struct describe *d, const struct servic
     const struct runs runs = jobs_runs_of(all, job->name);
     static char utc[] = "UTC";
     char at[ZONE_TEXT_MAX];
-    Orlop__JobInfo *m = arena_alloc(&d->arena, sizeof *m);
+    Orlop__JobInfo *m = pb_new(&d->arena, job_info);
     if (!m) return NULL;
-    orlop__job_info__init(m);
     m->app = (char *) (uintptr_t) tenant_bare(job->app->name);
     m->service = job->name;
     m->schedule = def->text;

@@ -69,7 +69,7 @@ void build_logs_read(const struct build_logs *all, const char *id, size_t first,
                      Orlop__SandboxBuildStatus *to) {
     const struct build_log *log = map_get(&all->by_template, id);
     for (size_t i = first; log && i < log->lines.n && i - first < RESPONSE_LINES; i++) {
-        Orlop__SandboxBuildLine *m = pb_list_new(a, &orlop__sandbox_build_line__descriptor);
+        Orlop__SandboxBuildLine *m = pb_new(a, sandbox_build_line);
         if (!m) return;
         m->unix_ms = log->lines.v[i].unix_ms;
         m->text = log->lines.v[i].text;

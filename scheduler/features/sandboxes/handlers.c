@@ -51,7 +51,7 @@ static bool has_key(Orlop__KeyValue *const *list, size_t n, const char *key) {
 static Orlop__SandboxSettings *merge_settings(struct arena *a, const Orlop__SandboxCreateRequest *q,
                                               const Orlop__SandboxTemplate *t) {
     if (q->fork && t->settings) return t->settings;
-    Orlop__SandboxSettings *m = pb_list_new(a, &orlop__sandbox_settings__descriptor);
+    Orlop__SandboxSettings *m = pb_new(a, sandbox_settings);
     if (m && q->settings) *m = *q->settings;
     if (!m || !t->settings) return m;
     Orlop__KeyValue **given = steal_ptr(&m->environment);

@@ -42,7 +42,7 @@ static void set_running_info(struct arena *a, const struct state *s, const Orlop
 Orlop__SandboxInfo *sandbox_info(struct arena *a, const struct state *s, const Orlop__Sandbox *m) {
     const Orlop__Resources *size = m->program->app->services[0]->resources;
     char domain[HTTP_PUBLISHED_URL_MAX];
-    Orlop__SandboxInfo *info = pb_list_new(a, &orlop__sandbox_info__descriptor);
+    Orlop__SandboxInfo *info = pb_new(a, sandbox_info);
     if (!info || !(info->settings = arena_alloc(a, sizeof *info->settings))) return NULL;
     *info->settings = *m->settings;
     info->settings->n_environment = 0;
@@ -81,7 +81,7 @@ static const char *memory_of_template(const struct state *s, const Orlop__Sandbo
 Orlop__SandboxTemplateInfo *sandbox_template_info(struct arena *a, const struct state *s,
                                                   const Orlop__SandboxTemplate *t) {
     const Orlop__Service *d = t->program->app->services[0];
-    Orlop__SandboxTemplateInfo *info = pb_list_new(a, &orlop__sandbox_template_info__descriptor);
+    Orlop__SandboxTemplateInfo *info = pb_new(a, sandbox_template_info);
     if (!info) return NULL;
     info->id = t->id;
     info->name = t->name;

@@ -124,10 +124,10 @@ int manifest_check_settings(const struct state *s, const char *tenant,
 Orlop__SandboxProgram *manifest_from_template_request(struct arena *a,
                                                       const Orlop__SandboxTemplateRequest *q) {
     static char name[] = SANDBOX_SERVICE, isolation[] = MICROVM_CLASS;
-    Orlop__SandboxProgram *p = pb_list_new(a, &orlop__sandbox_program__descriptor);
-    Orlop__App *app = pb_list_new(a, &orlop__app__descriptor);
-    Orlop__Service *d = pb_list_new(a, &orlop__service__descriptor);
-    Orlop__Resources *r = pb_list_new(a, &orlop__resources__descriptor);
+    Orlop__SandboxProgram *p = pb_new(a, sandbox_program);
+    Orlop__App *app = pb_new(a, app);
+    Orlop__Service *d = pb_new(a, service);
+    Orlop__Resources *r = pb_new(a, resources);
     if (!p || !app || !d || !r) return NULL;
     r->cpu_limit_millis = q->cpu_millis ? q->cpu_millis : DEFAULT_CPU_MILLIS;
     r->memory_limit_bytes = q->memory_bytes ? q->memory_bytes : (uint64_t) DEFAULT_MEMORY_MIB << 20;
@@ -168,8 +168,8 @@ static bool add_guest_settings(struct arena *a, const Orlop__Sandbox *m, Orlop__
     static char name[] = "settings", target[] = SANDBOX_SETTINGS;
     uint8_t hash[SHA256_DIGEST_LENGTH];
     char digest[sizeof "sha256:" + 2 * sizeof hash] = "sha256:";
-    Orlop__Content *content = pb_list_new(a, &orlop__content__descriptor);
-    Orlop__ContentUse *use = pb_list_new(a, &orlop__content_use__descriptor);
+    Orlop__Content *content = pb_new(a, content);
+    Orlop__ContentUse *use = pb_new(a, content_use);
     char *text = encode_guest_settings(a, m);
     if (!content || !use || !text) return false;
     content->name = use->source = name;
@@ -186,8 +186,8 @@ static bool add_guest_settings(struct arena *a, const Orlop__Sandbox *m, Orlop__
 
 static bool add_network(struct arena *a, Orlop__App *app) {
     static char name[] = SANDBOX_NETWORK;
-    Orlop__Network *network = pb_list_new(a, &orlop__network__descriptor);
-    Orlop__ServiceNetwork *use = pb_list_new(a, &orlop__service_network__descriptor);
+    Orlop__Network *network = pb_new(a, network);
+    Orlop__ServiceNetwork *use = pb_new(a, service_network);
     if (!network || !use) return false;
     network->key = network->name = use->network = name;
     network->external = use->no_service_name = app->services[0]->no_vip = true;
@@ -199,10 +199,10 @@ static bool add_network(struct arena *a, Orlop__App *app) {
 /* The daemon runs as root in the guest. After a crash or a reboot of its node, it starts again on the same disk. */
 static bool configure_guest_daemon(struct arena *a, Orlop__Service *d) {
     static char daemon[] = SANDBOX_DAEMON, root[] = "0:0", directory[] = "/", none[] = "none";
-    d->restart = pb_list_new(a, &orlop__restart_policy__descriptor);
-    d->healthcheck = pb_list_new(a, &orlop__healthcheck__descriptor);
-    d->logging = pb_list_new(a, &orlop__logging__descriptor);
-    d->snapshot = pb_list_new(a, &orlop__snapshot_policy__descriptor);
+    d->restart = pb_new(a, restart_policy);
+    d->healthcheck = pb_new(a, healthcheck);
+    d->logging = pb_new(a, logging);
+    d->snapshot = pb_new(a, snapshot_policy);
     if (!d->restart || !d->healthcheck || !d->logging || !d->snapshot) return false;
     PB_LIST_ADD(a, d, entrypoint, daemon);
     d->has_entrypoint = d->has_command = d->privileged = d->new_privileges = true;
@@ -220,8 +220,7 @@ static bool pin_warmer(struct arena *a, const struct state *s, const Orlop__Sand
     const Orlop__SandboxTemplate *t = map_get(&s->sandbox_templates, m->id);
     if (m->helper != SANDBOX_WARMER || !t || !t->warming) return true;
     auto_free char *constraint = mem_printf("node.hostname == %s", t->warming->node);
-    if (!constraint || !(d->placement = pb_list_new(a, &orlop__placement__descriptor)))
-        return false;
+    if (!constraint || !(d->placement = pb_new(a, placement))) return false;
     PB_LIST_ADD_WORD(a, d->placement, constraints, constraint);
     return true;
 }

@@ -76,9 +76,8 @@ Orlop__Sandbox *run_plan_sandbox_of(struct sandbox_plan *p, const Orlop__Sandbox
 
 static int plan_network_creation(struct sandbox_plan *p, struct err *why) {
     static char name[] = SANDBOX_NETWORK;
-    Orlop__NetworkCreateRequest *r =
-        pb_list_new(p->arena, &orlop__network_create_request__descriptor);
-    if (!r || !(r->network = pb_list_new(p->arena, &orlop__network__descriptor)))
+    Orlop__NetworkCreateRequest *r = pb_new(p->arena, network_create_request);
+    if (!r || !(r->network = pb_new(p->arena, network)))
         return err_set(why, -ENOMEM, "cannot start the sandbox");
     r->tenant = p->sandbox.tenant;
     r->network->name = r->network->key = name;
@@ -94,7 +93,7 @@ static int plan_part_restore(struct sandbox_plan *p, Orlop__Swap *w, const Orlop
     const bool is_memory = snap_is_memory(part->place);
     if (!snap_live_node_with_part(p->state, part, NULL))
         return 0; /* only the memory part can be unavailable */
-    Orlop__SwapFill *f = pb_list_new(p->arena, &orlop__swap_fill__descriptor);
+    Orlop__SwapFill *f = pb_new(p->arena, swap_fill);
     if (!f) return err_set(why, -ENOMEM, "cannot start the sandbox");
     f->place = part->place;
     f->node = n->name;
@@ -115,8 +114,8 @@ static int plan_clone_from_snapshot(struct sandbox_plan *p, Orlop__App *app,
     if (r < 0) return r;
 
     const Orlop__Snap *from = sandbox_find_snapshot(p->state, app->tenant, origin->snapshot);
-    Orlop__SwapBeginRequest *q = pb_list_new(p->arena, &orlop__swap_begin_request__descriptor);
-    Orlop__Swap *w = pb_list_new(p->arena, &orlop__swap__descriptor);
+    Orlop__SwapBeginRequest *q = pb_new(p->arena, swap_begin_request);
+    Orlop__Swap *w = pb_new(p->arena, swap);
     if (!q || !w) return err_set(why, -ENOMEM, "cannot start the sandbox");
     q->swap = w;
     q->manifest = app;
@@ -135,7 +134,7 @@ static int plan_clone_from_snapshot(struct sandbox_plan *p, Orlop__App *app,
 /* Steps: check the tenant's quotas; choose the node; choose the snapshot, which may depend on the node. */
 static int plan_deployment(struct sandbox_plan *p, Orlop__App *app, struct run_origin *from,
                            struct err *why) {
-    Orlop__AppApplyRequest *q = pb_list_new(p->arena, &orlop__app_apply_request__descriptor);
+    Orlop__AppApplyRequest *q = pb_new(p->arena, app_apply_request);
     if (!q || !app) return err_set(why, -ENOMEM, "cannot start the sandbox");
     q->app = app;
     q->tenant = app->tenant;

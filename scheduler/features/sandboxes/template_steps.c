@@ -87,7 +87,7 @@ static int plan_helper(struct sandbox_plan *p, const Orlop__SandboxTemplate *t, 
     m->helper = wanted_helper(t);
     m->timeout_ms = UINT64_C(2) * TEMPLATE_BUILD_MS;
     m->program = arena_copy(p->arena, &t->program->base);
-    m->settings = pb_list_new(p->arena, &orlop__sandbox_settings__descriptor);
+    m->settings = pb_new(p->arena, sandbox_settings);
     if (!m->program || !m->settings) return err_say(why, -ENOMEM, "out of memory");
 
     m->settings->private_ports = true; /* its ID is no secret */

@@ -74,7 +74,7 @@ int warm_plan_beginning(struct sandbox_plan *p, const Orlop__SandboxTemplate *t,
     if (r < 0) return r;
     if (!is_first && n != cold) return err_say(why, -ENOSPC, "node %s has no room", cold->name);
 
-    Orlop__SandboxWarm *w = pb_list_new(p->arena, &orlop__sandbox_warm__descriptor);
+    Orlop__SandboxWarm *w = pb_new(p->arena, sandbox_warm);
     if (!w) return err_say(why, -ENOMEM, "out of memory");
     w->snapshot = plan_strdup(p, sandbox_snapshot_name(p->state, t->id, "-warm", name));
     w->node = n->name;

@@ -23,7 +23,7 @@ static char file_kind[] = SNAP_FILE_MAGIC;
  * memory images, which contain them. */
 static Orlop__SnapFileContent *build_export_content(struct arena *a, const struct state *s,
                                                     const Orlop__Snap *m) {
-    Orlop__SnapFileContent *c = pb_list_new(a, &orlop__snap_file_content__descriptor);
+    Orlop__SnapFileContent *c = pb_new(a, snap_file_content);
     const Orlop__SnapInfo *info = snap_info(a, s, m, true);
     if (!c || !info || !(c->snap = arena_copy(a, &m->base))) return NULL;
     c->kind = file_kind;
@@ -273,7 +273,7 @@ int snap_file_build_import_entry(struct arena *a, const struct state *s,
                                  Orlop__EntrySnapAdd *ret, char **ret_node, struct err *why) {
     char full[TENANT_FULL_MAX];
     const struct app *app = state_app(s, tenant_full(q->tenant, tenant_bare(c->snap->app), full));
-    struct arrival_row w = {a, app, c, pb_list_new(a, &orlop__snap__descriptor), NULL};
+    struct arrival_row w = {a, app, c, pb_new(a, snap), NULL};
     if (app && !app->removing && !(w.spec = release_pin_accepted(app)))
         return err_set(why, -ENOMEM, "snapshot");
     int r = make_import_entry(w, full, q, ret, ret_node, why);

@@ -80,8 +80,8 @@ static int add_source_to_capture(struct precopy *m, const Orlop__SwapFill *f, st
     const char *task = source_task_id(m, f, why);
     if (!task) return -ESTALE;
     Orlop__CaptureRequest *q = map_get(&c->nodes, f->node);
-    if (!q) q = pb_list_new(&c->arena, &orlop__capture_request__descriptor);
-    Orlop__CapturePlace *p = pb_list_new(&c->arena, &orlop__capture_place__descriptor);
+    if (!q) q = pb_new(&c->arena, capture_request);
+    Orlop__CapturePlace *p = pb_new(&c->arena, capture_place);
     if (!q || !p || map_set(&c->nodes, f->node, q) < 0) sched_die("out of memory");
     q->app = m->swap->app;
     q->at_rest = m->swap->phase == ORLOP__SWAP__PHASE__STOPPING;

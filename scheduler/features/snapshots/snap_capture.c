@@ -113,7 +113,7 @@ static int add_captured_tree(const struct capture_leg *leg, Orlop__SnapPlace *pl
         (tree->bytes | tree->new_bytes | tree->listing_bytes) >> 50)
         return -EBADMSG;
     if (!*place->volume && tree->machine != place->machine) return -EBADMSG;
-    Orlop__SnapPart *p = pb_list_new(&c->arena, &orlop__snap_part__descriptor);
+    Orlop__SnapPart *p = pb_new(&c->arena, snap_part);
     if (!p) return -ENOMEM;
     p->place = place;
     place->machine = tree->machine;

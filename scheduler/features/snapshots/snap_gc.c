@@ -128,7 +128,7 @@ static int add_root(struct roots *o, const char *app, char *tree) {
     const struct tenant_id tenant = tenant_of(app);
     Orlop__NodeSweepRequest__Of *of = map_get(&o->tenants, tenant.name);
     if (!of) {
-        of = pb_list_new(&o->arena, &orlop__node_sweep_request__of__descriptor);
+        of = pb_new_untyped(&o->arena, &orlop__node_sweep_request__of__descriptor);
         if (!of || map_set(&o->tenants, tenant.name, of) < 0) return -ENOMEM;
         of->tenant = arena_strdup(&o->arena, tenant.name);
         PB_LIST_ADD(&o->arena, &o->request, stores, of);
@@ -263,7 +263,7 @@ static int pack_large_store(struct roots *o) {
 
     const Orlop__NodeSweepRequest__Of *of = q->stores[0];
     uint8_t *digests = arena_alloc(&o->arena, of->n_trees * TREE_DIGEST_BYTES);
-    q->large_store = pb_list_new(&o->arena, &orlop__node_sweep_request__large_store__descriptor);
+    q->large_store = pb_new_untyped(&o->arena, &orlop__node_sweep_request__large_store__descriptor);
     if (!digests || !q->large_store) return -ENOMEM;
     for (size_t i = 0; i < of->n_trees; i++)
         if (!OPENSSL_hexstr2buf_ex(digests + i * TREE_DIGEST_BYTES, TREE_DIGEST_BYTES, NULL,

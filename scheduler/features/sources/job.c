@@ -176,9 +176,8 @@ Orlop__SourceRun *source_job_progress(const struct source_job *j, struct arena *
     static char running[] = "running";
     const Orlop__SourceResult *result = read_result(j->output, a);
     const Orlop__SourceRun *written = result ? result->run : NULL;
-    Orlop__SourceRun *run = arena_alloc(a, sizeof *run);
+    Orlop__SourceRun *run = pb_new(a, source_run);
     if (!run) return NULL;
-    orlop__source_run__init(run);
     run->result = running;
     run->time_unix_ms = j->started_unix_ms;
     if (!written) return run;

@@ -61,9 +61,8 @@ static bool has_old_image(const struct app *a, const struct spec *accepted) {
 
 static bool add_image(Orlop__Promotion *to, struct arena *a, char *service, char *name,
                       char *digest) {
-    Orlop__PromotedImage *m = arena_alloc(a, sizeof *m);
+    Orlop__PromotedImage *m = pb_new(a, promoted_image);
     if (!m) return false;
-    orlop__promoted_image__init(m);
     if (service) m->service = service;
     m->name = name;
     m->digest = digest;

@@ -135,7 +135,7 @@ Orlop__StandbyStatus *standby_status(const struct sched *s, const struct standby
     const struct standby_facts facts = standby_facts_of(s, b);
     struct err why = {0};
     const enum health health = assess_standby_health(s, b, &facts, &why);
-    Orlop__StandbyStatus *m = pb_list_new(a, &orlop__standby_status__descriptor);
+    Orlop__StandbyStatus *m = pb_new(a, standby_status);
     if (!m) return NULL;
     if (health == READY) add_reservation(s, b, &why);
     str_make_printable(why.text, "");
@@ -168,7 +168,7 @@ int standby_service_status(struct describe *d, const struct service *svc,
 
 /* Without a leader only the record is known. `orlop recover` shows it before a takeover. */
 static Orlop__StandbyStatus *recorded_standby_status(const struct standby *b, struct arena *a) {
-    Orlop__StandbyStatus *m = pb_list_new(a, &orlop__standby_status__descriptor);
+    Orlop__StandbyStatus *m = pb_new(a, standby_status);
     struct err omitted = {0};
     if (!m) return NULL;
     m->app = b->owner->app->spec->app->name;

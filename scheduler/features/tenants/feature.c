@@ -21,9 +21,8 @@
 
 static Orlop__Tenant *current_usage(struct sched *s, struct arena *a, const char *tenant) {
     struct quota_use u;
-    Orlop__Tenant *m = arena_alloc(a, sizeof *m);
+    Orlop__Tenant *m = pb_new(a, tenant);
     if (!m) return NULL;
-    orlop__tenant__init(m);
     if (quota_total_usage(&s->state, tenant, &u) < 0) return NULL;
     m->cpu_millis = u.cpu_millis;
     m->memory_bytes = u.memory_bytes;
@@ -81,9 +80,8 @@ static int add_app_and_user_names(const struct state *s, struct arena *a, Orlop_
 
 static Orlop__TenantInfo *build_tenant_info(struct sched *s, struct arena *a,
                                             const Orlop__Tenant *t) {
-    Orlop__TenantInfo *m = arena_alloc(a, sizeof *m);
+    Orlop__TenantInfo *m = pb_new(a, tenant_info);
     if (!m) return NULL;
-    orlop__tenant_info__init(m);
     m->wanted = wanted(a, t);
     m->used = current_usage(s, a, t->name);
     m->image_bytes = agents_image_bytes(s->agents, t->name);

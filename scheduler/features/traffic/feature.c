@@ -32,9 +32,8 @@ static int add_task_revisions_to_view(const struct service *svc, const struct no
     (void) node;
     if (!out->n_routes) return 0;
     list_each (it, &svc->tasks) n++;
-    Orlop__ViewTraffic *m = arena_alloc(a, sizeof *m);
+    Orlop__ViewTraffic *m = pb_new(a, view_traffic);
     if (!m) return -ENOMEM;
-    orlop__view_traffic__init(m);
     m->addresses = arena_alloc(a, n * sizeof *m->addresses);
     m->revisions = arena_alloc(a, n * sizeof *m->revisions);
     if (!m->addresses || !m->revisions) return -ENOMEM;

@@ -43,7 +43,7 @@ static void list_account(struct usage_query *q, const Orlop__UsageAccount *store
     for (size_t i = 0; m && i < m->n_days; i++) {
         const Orlop__UsageDay *d = m->days[i];
         if (d->day < q->first_day || d->day > q->last_day) continue;
-        Orlop__TenantUsageDay *row = pb_list_new(q->arena, &orlop__tenant_usage_day__descriptor);
+        Orlop__TenantUsageDay *row = pb_new(q->arena, tenant_usage_day);
         if (!row) return;
         row->tenant = stored->tenant;
         row->tenant_created_unix_ms = stored->tenant_created_unix_ms;

@@ -43,9 +43,8 @@ static int compare_apps(const void *a, const void *b) {
 static Orlop__VariableInfo *describe(const Orlop__AppVariables *m, const Orlop__Variable *v,
                                      struct arena *a) {
     static char variable[] = "variable", file[] = "file";
-    Orlop__VariableInfo *info = arena_alloc(a, sizeof *info);
+    Orlop__VariableInfo *info = pb_new(a, variable_info);
     if (!info) return NULL;
-    orlop__variable_info__init(info);
     info->app = m->app + (tenant_bare(m->app) - m->app);
     info->name = v->name;
     info->kind = v->file ? file : variable;

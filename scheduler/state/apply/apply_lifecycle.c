@@ -187,9 +187,8 @@ static int add_container_to_response(struct answer *out, const struct life *l) {
         return 0;
     }
     char name[STATE_NAME_MAX];
-    Orlop__LifeContainer *c = arena_alloc(&out->arena, sizeof *c);
+    Orlop__LifeContainer *c = pb_new(&out->arena, life_container);
     if (!c) return -ENOMEM;
-    orlop__life_container__init(c);
     c->name = arena_strdup(&out->arena, state_task_name(l->newest, name));
     c->service = arena_strdup(&out->arena, l->svc->name); /* both may be deleted next */
     c->task = arena_strdup(&out->arena, l->newest->id);

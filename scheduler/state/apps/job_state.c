@@ -29,9 +29,8 @@ const char *jobs_service_name(const struct service *svc) {
 int jobs_save_to_snapshot(struct arena *a, const struct service *svc, Orlop__SnapshotService *out) {
     const struct job *j = &svc->job;
     if (!j->last_s && !j->runs && !j->skipped && !j->stopped && !j->text) return 0;
-    Orlop__SnapshotJob *m = out->job = arena_alloc(a, sizeof *m);
+    Orlop__SnapshotJob *m = out->job = pb_new(a, snapshot_job);
     if (!m) return -ENOMEM;
-    orlop__snapshot_job__init(m);
     m->last_unix_s = j->last_s;
     m->runs = j->runs;
     m->skipped = j->skipped;

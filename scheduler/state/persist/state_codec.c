@@ -25,12 +25,6 @@
 #define NEW_LIST(a, out, field, n, type)                                                           \
     ((out)->field = arena_alloc((a), ((n) + 1) * sizeof(type *)), (out)->field != NULL)
 
-static void *fresh(struct arena *a, const ProtobufCMessageDescriptor *desc) {
-    ProtobufCMessage *m = arena_alloc(a, desc->sizeof_message);
-    if (m) protobuf_c_message_init(desc, m);
-    return m;
-}
-
 static int put_app(struct arena *a, const struct app *app, Orlop__SnapshotApp *out) {
     out->spec = app_history_at(app, 0)->app;
     out->revision = state_revision(app);
@@ -59,7 +53,7 @@ static int put_app(struct arena *a, const struct app *app, Orlop__SnapshotApp *o
 }
 
 static Orlop__TaskAddress *address(struct arena *a, uint32_t network, uint32_t addr) {
-    Orlop__TaskAddress *m = fresh(a, &orlop__task_address__descriptor);
+    Orlop__TaskAddress *m = pb_new(a, task_address);
     if (!m) return NULL;
     m->network = network;
     m->address = addr;
@@ -67,7 +61,7 @@ static Orlop__TaskAddress *address(struct arena *a, uint32_t network, uint32_t a
 }
 
 static Orlop__SnapshotUpdate *update(struct arena *a, const struct update *u) {
-    Orlop__SnapshotUpdate *m = fresh(a, &orlop__snapshot_update__descriptor);
+    Orlop__SnapshotUpdate *m = pb_new(a, snapshot_update);
     if (!m) return NULL;
     m->phase = u->phase;
     m->fallback = u->fallback;
@@ -160,7 +154,7 @@ static int put_apps(struct arena *a, const struct state *s, Orlop__Snapshot *out
     void *value;
     if (!NEW_LIST(a, out, apps, map_len(&s->apps), Orlop__SnapshotApp)) return -ENOMEM;
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
-        Orlop__SnapshotApp *m = fresh(a, &orlop__snapshot_app__descriptor);
+        Orlop__SnapshotApp *m = pb_new(a, snapshot_app);
         if (!m || put_app(a, value, m) < 0) return -ENOMEM;
         out->apps[out->n_apps++] = m;
     }
@@ -169,7 +163,7 @@ static int put_apps(struct arena *a, const struct state *s, Orlop__Snapshot *out
 
 static int put_facts(struct arena *a, const struct service *svc, Orlop__Snapshot *out) {
     for (size_t i = svc->n_facts; i > 0; i--) { /* oldest first: they are pushed again in order */
-        Orlop__ViewFact *m = fresh(a, &orlop__view_fact__descriptor);
+        Orlop__ViewFact *m = pb_new(a, view_fact);
         if (!m) return -ENOMEM;
         m->app = svc->app->name;
         m->service = svc->name;
@@ -183,7 +177,7 @@ static int put_facts(struct arena *a, const struct service *svc, Orlop__Snapshot
 static int put_services_of(struct arena *a, const struct app *app, Orlop__Snapshot *out) {
     void *value;
     for (size_t i = 0; map_next(&app->services, &i, NULL, &value);) {
-        Orlop__SnapshotService *m = fresh(a, &orlop__snapshot_service__descriptor);
+        Orlop__SnapshotService *m = pb_new(a, snapshot_service);
         if (!m || put_service(a, value, m) < 0 || put_facts(a, value, out) < 0) return -ENOMEM;
         out->services[out->n_services++] = m;
     }
@@ -208,7 +202,7 @@ static int put_tasks(struct arena *a, const struct state *s, Orlop__Snapshot *ou
     void *value;
     if (!NEW_LIST(a, out, tasks, map_len(&s->tasks), Orlop__SnapshotTask)) return -ENOMEM;
     for (size_t i = 0; map_next(&s->tasks, &i, NULL, &value);) {
-        Orlop__SnapshotTask *m = fresh(a, &orlop__snapshot_task__descriptor);
+        Orlop__SnapshotTask *m = pb_new(a, snapshot_task);
         if (!m || put_task(a, value, m) < 0) return -ENOMEM;
         out->tasks[out->n_tasks++] = m;
     }
@@ -221,7 +215,7 @@ int state_encode_labels(struct arena *a, const struct node *n, Orlop__KeyValue *
     void *value;
     Orlop__KeyValue **v = arena_alloc(a, (map_len(&n->labels) + 1) * sizeof *v);
     for (size_t i = 0; v && map_next(&n->labels, &i, &name, &value);) {
-        Orlop__KeyValue *m = fresh(a, &orlop__key_value__descriptor);
+        Orlop__KeyValue *m = pb_new(a, key_value);
         if (!m) return -ENOMEM;
         m->key = (char *) (uintptr_t) name;
         m->value = value;
@@ -236,7 +230,7 @@ static int put_nodes(struct arena *a, const struct state *s, Orlop__Snapshot *ou
     if (!NEW_LIST(a, out, nodes, map_len(&s->nodes), Orlop__SnapshotNode)) return -ENOMEM;
     for (size_t i = 0; map_next(&s->nodes, &i, NULL, &value);) {
         struct node *n = value;
-        Orlop__SnapshotNode *m = fresh(a, &orlop__snapshot_node__descriptor);
+        Orlop__SnapshotNode *m = pb_new(a, snapshot_node);
         if (!m) return -ENOMEM;
         m->name = n->name;
         m->store = (ProtobufCBinaryData){sizeof n->store, n->store};
@@ -258,7 +252,7 @@ static int put_nodes(struct arena *a, const struct state *s, Orlop__Snapshot *ou
 
 static Orlop__SnapshotNetwork *network(struct arena *a, const struct state *s,
                                        const struct network *n) {
-    Orlop__SnapshotNetwork *m = fresh(a, &orlop__snapshot_network__descriptor);
+    Orlop__SnapshotNetwork *m = pb_new(a, snapshot_network);
     if (!m) return NULL;
     m->id = n->id;
     if (n->app) {
@@ -306,7 +300,7 @@ static int put_clients(struct arena *a, const struct state *s, Orlop__Snapshot *
     if (!NEW_LIST(a, out, clients, map_len(&s->clients), Orlop__SnapshotClient)) return -ENOMEM;
     list_each (it, &s->clients_by_age) {
         struct client *c = list_entry(it, struct client, age);
-        Orlop__SnapshotClient *m = fresh(a, &orlop__snapshot_client__descriptor);
+        Orlop__SnapshotClient *m = pb_new(a, snapshot_client);
         if (!m) return -ENOMEM;
         m->client = (ProtobufCBinaryData){strlen(c->key), (uint8_t *) c->key};
         m->number = c->number;
@@ -324,7 +318,7 @@ static int put_resting(struct arena *a, const struct state *s, Orlop__Snapshot *
     if (!NEW_LIST(a, out, resting, s->addresses.n, Orlop__SnapshotRest)) return -ENOMEM;
     list_each (it, &s->resting) {
         const struct holding *h = list_entry(it, struct holding, rest);
-        Orlop__SnapshotRest *m = fresh(a, &orlop__snapshot_rest__descriptor);
+        Orlop__SnapshotRest *m = pb_new(a, snapshot_rest);
         if (!m) return -ENOMEM;
         m->network = h->network;
         m->address = h->address;
@@ -340,7 +334,7 @@ static int put_volumes(struct arena *a, const struct state *s, Orlop__Snapshot *
     if (!NEW_LIST(a, out, volumes_gone, s->n_volumes_gone, Orlop__SnapshotVolume)) return -ENOMEM;
     list_each (it, &s->volumes_gone) {
         const struct tomb *t = list_entry(it, struct tomb, link);
-        Orlop__SnapshotVolume *m = fresh(a, &orlop__snapshot_volume__descriptor);
+        Orlop__SnapshotVolume *m = pb_new(a, snapshot_volume);
         if (!m) return -ENOMEM;
         m->name = t->name;
         m->idx = t->idx;
@@ -355,7 +349,7 @@ static int put_homes(struct arena *a, const struct state *s, Orlop__Snapshot *ou
     if (!NEW_LIST(a, out, homes, map_len(&s->homes), Orlop__SnapshotHome)) return -ENOMEM;
     for (size_t i = 0; map_next(&s->homes, &i, &volume, &value);) {
         struct home *h = value;
-        Orlop__SnapshotHome *m = fresh(a, &orlop__snapshot_home__descriptor);
+        Orlop__SnapshotHome *m = pb_new(a, snapshot_home);
         if (!m) return -ENOMEM;
         m->volume = (char *) (uintptr_t) volume;
         m->node = h->node;

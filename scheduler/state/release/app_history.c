@@ -427,9 +427,8 @@ void app_history_forget_log_node(struct state *s, const struct node *n) {
 
 static int encode_lost_logs(const struct app *a, struct arena *arena, Orlop__SnapshotApp *out) {
     if (!a->lost_logs.node) return 0;
-    out->lost_logs = arena_alloc(arena, sizeof *out->lost_logs);
+    out->lost_logs = pb_new(arena, snapshot_lost_logs);
     if (!out->lost_logs) return -ENOMEM;
-    orlop__snapshot_lost_logs__init(out->lost_logs);
     out->lost_logs->node = a->lost_logs.node;
     out->lost_logs->unix_ms = a->lost_logs.removed_ms;
     out->lost_logs->previous_unix_ms = a->lost_logs.previous_ms;
@@ -460,9 +459,8 @@ int app_history_encode(const struct app *a, struct arena *arena, Orlop__Snapshot
         for (size_t k = 0; k < p->app->n_services; k++)
             if (p->services[k].failed) failed[n_failed++] = p->app->services[k]->name;
         if (!p->created_ms && !n_failed && !p->cause && !p->staged && !*p->revert_reason) continue;
-        Orlop__SnapshotAuthor *m = arena_alloc(arena, sizeof *m);
+        Orlop__SnapshotAuthor *m = pb_new(arena, snapshot_author);
         if (!m) return -ENOMEM;
-        orlop__snapshot_author__init(m);
         m->revision = p->revision;
         m->time_unix_ms = p->created_ms;
         m->user = p->author;

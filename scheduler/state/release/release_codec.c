@@ -12,9 +12,8 @@ int release_encode(const struct app *a, struct arena *arena, Orlop__SnapshotApp 
     const struct releases *r = &a->release;
     if (legacy_applies(a)) return 0;
 
-    Orlop__SnapshotRelease *m = out->release = arena_alloc(arena, sizeof *m);
+    Orlop__SnapshotRelease *m = out->release = pb_new(arena, snapshot_release);
     if (!m) return -ENOMEM;
-    orlop__snapshot_release__init(m);
     m->accepted = spec_id(r->accepted);
     m->running = spec_id(a->spec);
     m->has_candidate = r->candidate != NULL;

@@ -29,9 +29,8 @@ int scale_may_step(const struct service *svc, uint32_t to, struct err *why) {
 int scale_save_to_snapshot(struct arena *a, const struct service *svc,
                            Orlop__SnapshotService *out) {
     if (!svc->scale.replicas) return 0;
-    Orlop__SnapshotScale *m = out->scale = arena_alloc(a, sizeof *m);
+    Orlop__SnapshotScale *m = out->scale = pb_new(a, snapshot_scale);
     if (!m) return -ENOMEM;
-    orlop__snapshot_scale__init(m);
     m->replicas = svc->scale.replicas;
     m->step_unix_ms = svc->scale.step_ms;
     if (svc->scale.text) m->text = svc->scale.text;

@@ -24,7 +24,7 @@ static void capture(struct scenario *sc, struct choice *c, char *node,
         if (q->places[i]->place->kind == ORLOP__SNAP_PLACE__KIND__ANONYMOUS &&
             !q->places[i]->task_only)
             continue;
-        Orlop__SnapPart *p = pb_list_new(&c->arena, &orlop__snap_part__descriptor);
+        Orlop__SnapPart *p = pb_new(&c->arena, snap_part);
         p->place = q->places[i]->place;
         const struct spec_service *def = spec_find(c->spec, p->place->service);
         p->place->machine = def && microvm_wanted(def->def);

@@ -30,8 +30,8 @@ static int record_copy(struct scenario *sc, const struct standby *b, struct err 
     const struct node *n = b->node ? b->node : standby_choose_node(b, why);
     if (!n || standby_check_primary_volumes(b, why) < 0) return -1;
     for (size_t i = 0; i < b->n_volumes; i++) {
-        Orlop__SnapPart *p = pb_list_new(&a, &orlop__snap_part__descriptor);
-        ensure(p && (p->place = pb_list_new(&a, &orlop__snap_place__descriptor)));
+        Orlop__SnapPart *p = pb_new(&a, snap_part);
+        ensure(p && (p->place = pb_new(&a, snap_place)));
         p->place->kind = ORLOP__SNAP_PLACE__KIND__VOLUME;
         p->place->volume = arena_strdup(&a, b->volumes[i]);
         p->tree = tree;

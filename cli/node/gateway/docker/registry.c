@@ -48,8 +48,7 @@ json_t *docker_decode_json_header(struct call *c, const char *name) {
 
 /* Returns NULL if AUTH has no credentials. Clients send {} in that case. */
 static Orlop__RegistryLogin *parse_registry_login(struct call *c, const json_t *auth) {
-    Orlop__RegistryLogin *l = need(arena_alloc(&c->arena, sizeof *l));
-    orlop__registry_login__init(l);
+    Orlop__RegistryLogin *l = need(pb_new(&c->arena, registry_login));
     l->user = call_strdup(c, schema_text(auth, "username"));
     l->password = call_strdup(c, schema_text(auth, "password"));
     l->identity_token = call_strdup(c, schema_text(auth, "identitytoken"));

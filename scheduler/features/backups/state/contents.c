@@ -103,9 +103,8 @@ static Orlop__BackupApp *find_or_add_app_for_old_data(struct contents *c,
                                                       const Orlop__BackupApp *old) {
     Orlop__BackupApp *app = backup_catalog_find_app(c->catalog, old->status->app);
     if (!app) {
-        app = pb_list_new(c->arena, &orlop__backup_app__descriptor);
-        if (!app || !(app->status = pb_list_new(c->arena, &orlop__backup_app_status__descriptor)))
-            return NULL;
+        app = pb_new(c->arena, backup_app);
+        if (!app || !(app->status = pb_new(c->arena, backup_app_status))) return NULL;
         app->status->app = old->status->app;
         PB_LIST_ADD(c->arena, c->catalog, apps, app);
     }
@@ -212,7 +211,7 @@ static void add_entry_record(struct contents *c, const Orlop__DataEntry *e, bool
     if (!saved.app) return;
     const bool full = all->n_entries == CONTENTS_ENTRIES_MAX;
     all->truncated |= full && e->kind != DATA_KIND(PROJECT_FILE);
-    Orlop__BackupEntry *m = full ? NULL : pb_list_new(c->arena, &orlop__backup_entry__descriptor);
+    Orlop__BackupEntry *m = full ? NULL : pb_new(c->arena, backup_entry);
     if (!m) return;
     m->key = arena_strdup(c->arena, entry_key(*e, key));
     m->dropped = dropped;
@@ -225,7 +224,7 @@ static void add_entry_record(struct contents *c, const Orlop__DataEntry *e, bool
 
 /* The number of entries is limited, so project files are added last. */
 static void add_entry_records(struct contents *c, const char *const *dropped) {
-    c->catalog->contents = pb_list_new(c->arena, &orlop__backup_contents__descriptor);
+    c->catalog->contents = pb_new(c->arena, backup_contents);
     for (int project_files = 0; c->catalog->contents && project_files <= 1; project_files++)
         for (size_t i = 0; i < c->data->n; i++)
             if ((c->data->v[i]->kind == DATA_KIND(PROJECT_FILE)) == project_files)

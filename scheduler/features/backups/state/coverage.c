@@ -155,9 +155,7 @@ int coverage_add_images(const struct state *s, unsigned holders, struct map *ima
 
 Orlop__BackupImages *coverage_list_saved_images(struct arena *a, const Orlop__BackupCatalog *c) {
     enum { RECORDED_IMAGES_MAX = 1024 }; /* the list goes into one log entry */
-    Orlop__BackupImages *m = c->n_images <= RECORDED_IMAGES_MAX
-                                 ? pb_list_new(a, &orlop__backup_images__descriptor)
-                                 : NULL;
+    Orlop__BackupImages *m = c->n_images <= RECORDED_IMAGES_MAX ? pb_new(a, backup_images) : NULL;
     if (!m) return NULL;
     m->backup = c->info->number;
     m->time_unix_ms = c->info->time_unix_ms;

@@ -43,7 +43,7 @@ static bool can_take_data(const struct node *n) {
 }
 
 static char *add_mapping(struct restore_plan *p, char *old, const char *name) {
-    Orlop__KeyValue *m = pb_list_new(p->arena, &orlop__key_value__descriptor);
+    Orlop__KeyValue *m = pb_new(p->arena, key_value);
     if (!m || !(m->value = arena_strdup(p->arena, name))) return old;
     m->key = old;
     PB_LIST_ADD(p->arena, &p->plan, nodes, m);

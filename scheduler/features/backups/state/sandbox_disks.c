@@ -27,7 +27,7 @@ static Orlop__BackupAppStatus *status_of_tenant(struct sandbox_disks *d, const c
                                                 int64_t now_ms) {
     char name[TENANT_FULL_MAX];
     Orlop__BackupAppStatus *m = map_get(&d->tenants, tenant);
-    if (m || !(m = pb_list_new(d->arena, &orlop__backup_app_status__descriptor))) return m;
+    if (m || !(m = pb_new(d->arena, backup_app_status))) return m;
     m->app = arena_strdup(d->arena, sandbox_backup_name(tenant, name));
     m->time_unix_ms = now_ms;
     m->backup = d->catalog->info->number;
@@ -88,9 +88,9 @@ void sandbox_disks_reuse(struct sandbox_disks *d, const Orlop__BackupCatalog *pr
 static Orlop__BackupApp *new_batch(struct sandbox_disks *d, const Orlop__Snap *first,
                                    const struct node *n, int64_t now_ms) {
     char name[TENANT_FULL_MAX];
-    Orlop__BackupApp *batch = pb_list_new(d->arena, &orlop__backup_app__descriptor);
-    Orlop__BackupUpload *u = pb_list_new(d->arena, &orlop__backup_upload__descriptor);
-    Orlop__BackupAppStatus *status = pb_list_new(d->arena, &orlop__backup_app_status__descriptor);
+    Orlop__BackupApp *batch = pb_new(d->arena, backup_app);
+    Orlop__BackupUpload *u = pb_new(d->arena, backup_upload);
+    Orlop__BackupAppStatus *status = pb_new(d->arena, backup_app_status);
     if (!batch || !u || !status) return NULL;
     status->app = arena_strdup(d->arena, sandbox_backup_name(tenant_of(first->app).name, name));
     status->time_unix_ms = now_ms;

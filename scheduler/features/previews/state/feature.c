@@ -91,9 +91,8 @@ static int clamp_times(struct state *s) {
 
 static int save(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
     if (!map_len(&s->previews) && !map_len(&s->preview_settings)) return 0;
-    Orlop__PreviewState *m = out->previews = arena_alloc(a, sizeof *m);
+    Orlop__PreviewState *m = out->previews = pb_new(a, preview_state);
     if (!m) return -ENOMEM;
-    orlop__preview_state__init(m);
     m->settings = rows_list(a, &s->preview_settings, &m->n_settings);
     m->previews = rows_list(a, &s->previews, &m->n_previews);
     return m->settings && m->previews ? 0 : -ENOMEM;

@@ -77,7 +77,7 @@ static void list_removed(const struct state *s, const Orlop__VariableChangeReque
         const bool is_removed = r->all || find_in(r->remove, r->n_remove, v);
         if (!is_removed || find_in(r->set, r->n_set, v)) continue;
 
-        Orlop__Variable *name = pb_list_new(a, &orlop__variable__descriptor);
+        Orlop__Variable *name = pb_new(a, variable);
         if (!name || !(name->name = arena_strdup(a, v->name))) return;
         name->file = v->file;
         PB_LIST_ADD(a, ret, remove, name);

@@ -207,9 +207,8 @@ static int apply_change(struct state *s, const Orlop__Entry *e, struct buf *resp
 
 static int save_sandboxes(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
     if (!map_len(&s->sandboxes) && !map_len(&s->sandbox_templates)) return 0;
-    Orlop__SandboxState *m = out->sandboxes = arena_alloc(a, sizeof *m);
+    Orlop__SandboxState *m = out->sandboxes = pb_new(a, sandbox_state);
     if (!m) return -ENOMEM;
-    orlop__sandbox_state__init(m);
     m->sandboxes = rows_list(a, &s->sandboxes, &m->n_sandboxes);
     m->templates = rows_list(a, &s->sandbox_templates, &m->n_templates);
     return m->sandboxes && m->templates ? 0 : -ENOMEM;

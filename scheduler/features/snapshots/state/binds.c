@@ -43,7 +43,7 @@ void binds_plan_service_node(struct arena *a, Orlop__Swap *w, const char *servic
     const char *previous = locality_node(n->state, locality_bind_key(w->app, service, key));
     const struct app *app = state_app(n->state, w->app);
     if (!previous && app && app->origin && str_eq(app->origin, n->name)) return;
-    Orlop__BindHome *home = pb_list_new(a, &orlop__bind_home__descriptor);
+    Orlop__BindHome *home = pb_new(a, bind_home);
     if (!home) return;
     home->service = arena_strdup(a, service);
     home->node = n->name;

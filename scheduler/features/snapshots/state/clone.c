@@ -63,7 +63,7 @@ static int plan_part_clone(struct cloning *c, const Orlop__SnapPart *p,
     int r = target_fit_find_live_node(c->s, target_node(c, def, p->node), &n, why);
     if (r < 0)
         return err_wrap(why, r, "cannot place %s (--node selects another node)", def->def->name);
-    Orlop__SwapFill *f = *ret = pb_list_new(c->arena, &orlop__swap_fill__descriptor);
+    Orlop__SwapFill *f = *ret = pb_new(c->arena, swap_fill);
     if (!f || !(f->place = arena_copy(c->arena, &p->place->base))) return -ENOMEM;
     f->node = n->name;
     f->tree = p->tree;
@@ -178,8 +178,8 @@ static int plan_container_files_clone(struct cloning *c, const struct spec_servi
 
 /* Adds an empty SwapFill, which pins a container without saved files to the requested node. */
 static int pin_container(struct cloning *c, const struct spec_service *def, uint32_t slot) {
-    Orlop__SwapFill *f = pb_list_new(c->arena, &orlop__swap_fill__descriptor);
-    if (!f || !(f->place = pb_list_new(c->arena, &orlop__snap_place__descriptor))) return -ENOMEM;
+    Orlop__SwapFill *f = pb_new(c->arena, swap_fill);
+    if (!f || !(f->place = pb_new(c->arena, snap_place))) return -ENOMEM;
     f->node = c->asked->node;
     f->place->kind = ORLOP__SNAP_PLACE__KIND__ROOT;
     f->place->slot = slot;
@@ -305,7 +305,7 @@ static int plan_clone_of(struct cloning *c, const Orlop__App *original,
                        "only the data of %s was saved, without services to start; deploy an app "
                        "that uses it, and run `orlop backup run`",
                        tenant_bare(c->snap->app));
-    c->swap = ret->swap = pb_list_new(c->arena, &orlop__swap__descriptor);
+    c->swap = ret->swap = pb_new(c->arena, swap);
     ret->manifest = arena_copy(c->arena, &original->base);
     if (!c->swap || !ret->manifest) return err_set(why, -ENOMEM, "clone");
     c->swap->kind = ORLOP__SWAP__KIND__CLONE;
@@ -358,7 +358,7 @@ static void add_expected_snapshot_parts(struct choice *c) {
     for (size_t i = 0; map_next(&c->nodes, &i, &node, &value);) {
         const Orlop__CaptureRequest *q = value;
         for (size_t k = 0; k < q->n_places; k++) {
-            Orlop__SnapPart *p = pb_list_new(&c->arena, &orlop__snap_part__descriptor);
+            Orlop__SnapPart *p = pb_new(&c->arena, snap_part);
             if (!p) return;
             p->place = q->places[k]->place;
             const struct spec_service *def = spec_find(c->spec, p->place->service);

@@ -65,7 +65,7 @@ static char *add_bind_volume(struct renaming *c, const char *path) {
     for (size_t i = 0; i < app->n_volumes; i++)
         if (str_eq(app->volumes[i]->key, key)) return app->volumes[i]->key;
     Orlop__Volume **all = arena_alloc(c->arena, (app->n_volumes + 1) * sizeof *all),
-                  *v = pb_list_new(c->arena, &orlop__volume__descriptor);
+                  *v = pb_new(c->arena, volume);
     if (!all || !v || !(v->key = arena_strdup(c->arena, key))) return dropped;
     v->name = prefix_with_app(c, '_', key);
     for (size_t i = 0; i < app->n_volumes; i++) all[i] = app->volumes[i];
@@ -284,7 +284,7 @@ static void drop_data_policies(struct renaming *c, Orlop__Service *d) {
 }
 
 static void exclude_from_backups(struct renaming *c, Orlop__Service *d) {
-    if (!d->snapshot) d->snapshot = pb_list_new(c->arena, &orlop__snapshot_policy__descriptor);
+    if (!d->snapshot) d->snapshot = pb_new(c->arena, snapshot_policy);
     if (d->snapshot) d->snapshot->no_backup = true;
 }
 

@@ -24,7 +24,7 @@ static bool is_copied(const Orlop__App *app, const Orlop__Service *d, const Orlo
 static Orlop__Service *make_inert_service(struct arena *a, const Orlop__App *app,
                                           const Orlop__Service *d, const Orlop__Snap *snap) {
     static char no_network[] = "none";
-    Orlop__Service *inert = pb_list_new(a, &orlop__service__descriptor);
+    Orlop__Service *inert = pb_new(a, service);
     if (!inert) return NULL;
     inert->name = d->name;
     inert->image = d->image;

@@ -15,7 +15,7 @@
 Orlop__App *data_only_manifest(struct arena *a, const struct state *s, const char *app) {
     const Orlop__App *last = data_apps_find_removed_manifest(s, app);
     if (last) return arena_copy(a, &last->base);
-    Orlop__App *m = pb_list_new(a, &orlop__app__descriptor);
+    Orlop__App *m = pb_new(a, app);
     if (!m) return NULL;
     m->name = arena_strdup(a, tenant_bare(app));
     m->tenant = arena_strdup(a, tenant_of(app).name);

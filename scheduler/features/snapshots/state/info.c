@@ -146,7 +146,7 @@ int snap_fail_part_unavailable(const struct state *s, const char *what, char *co
 static void add_part_info(struct arena *a, Orlop__SnapInfo *to, const Orlop__Snap *m,
                           const Orlop__SnapPart *p) {
     char owner[STATE_NAME_MAX];
-    Orlop__SnapPartInfo *one = pb_list_new(a, &orlop__snap_part_info__descriptor);
+    Orlop__SnapPartInfo *one = pb_new(a, snap_part_info);
     if (!one) return;
     one->kind = cast_away_const(part_kind_name(p->place));
     one->of = arena_strdup(a, part_owner_name(m->app, p->place, owner));
@@ -162,7 +162,7 @@ static void add_image_infos(struct arena *a, Orlop__SnapInfo *to, const Orlop__S
     for (size_t i = 0; i < app->n_services; i++) {
         const Orlop__Service *def = app->services[i];
         if (m->n_services && !pb_list_has(m->services, m->n_services, def->name)) continue;
-        Orlop__KeyValue *one = pb_list_new(a, &orlop__key_value__descriptor);
+        Orlop__KeyValue *one = pb_new(a, key_value);
         if (!one) return;
         one->key = def->name;
         one->value = def->image_digest;
@@ -187,7 +187,7 @@ static void add_copy_infos(struct arena *a, const struct state *s, Orlop__SnapIn
 
 Orlop__SnapInfo *snap_info(struct arena *a, const struct state *s, const Orlop__Snap *m,
                            bool whole) {
-    Orlop__SnapInfo *out = pb_list_new(a, &orlop__snap_info__descriptor);
+    Orlop__SnapInfo *out = pb_new(a, snap_info);
     bool away = false, partial = false;
     if (!out) return NULL;
     out->name = m->name;

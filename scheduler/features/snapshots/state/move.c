@@ -42,7 +42,7 @@ static Orlop__SwapFill *plan_source_and_destination(struct moving *m, const Orlo
                                                     const struct node *from) {
     Orlop__SwapFill *f = NULL;
     for (int i = 0; i < 2; i++) {
-        f = pb_list_new(m->arena, &orlop__swap_fill__descriptor);
+        f = pb_new(m->arena, swap_fill);
         if (!f || !(f->place = arena_copy(m->arena, &place->base))) return NULL;
         f->was_here = i == 0;
         f->node = f->was_here ? from->name : m->to->name;
@@ -358,7 +358,7 @@ int move_plan(struct arena *a, const struct state *s, const Orlop__ServiceMoveRe
     int r = swaps_check_none_in_progress(s, q->app, why);
     if (!r) r = target_fit_find_live_node(s, q->node, &m.to, why);
     if (r < 0) return r;
-    m.swap = ret->swap = pb_list_new(a, &orlop__swap__descriptor);
+    m.swap = ret->swap = pb_new(a, swap);
     r = m.swap ? plan_move(&m, svc, why) : -ENOMEM;
     map_fini(&m.volumes);
     map_fini(&m.taken);

@@ -11,13 +11,6 @@
 
 enum { PB_LIST_BUDGET_BYTES = 256 << 20 };
 
-/* NULL: out of memory. */
-static inline void *pb_list_new(struct arena *a, const ProtobufCMessageDescriptor *desc) {
-    ProtobufCMessage *m = arena_alloc(a, desc->sizeof_message);
-    if (m) protobuf_c_message_init(desc, m);
-    return m;
-}
-
 /* Appends ITEM, unless NULL, to V, an array of *N pointers that only this function has grown. */
 static inline void *pb_list_with(struct arena *a, void *v, size_t *n, const void *item) {
     const void **to = *n & (*n - 1) ? v : arena_alloc(a, (*n ? 2 * *n : 1) * sizeof *to);

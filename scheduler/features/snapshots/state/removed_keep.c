@@ -96,7 +96,7 @@ static int add_task(struct choice *c, const struct task *t, Orlop__EntrySnapAdd 
         return 0;
     /* The first task is saved even if no revision can have its replica; otherwise it would never be. */
     if (parts && !add_replica_to_manifest(e->manifest, t) && e->n_saved_tasks) return 0;
-    Orlop__SavedTask *saved = pb_list_new(&c->arena, &orlop__saved_task__descriptor);
+    Orlop__SavedTask *saved = pb_new(&c->arena, saved_task);
     if (!saved || map_set(&c->tasks, t->id, c) < 0) return -ENOMEM;
     saved->task = arena_strdup(&c->arena, t->id);
     saved->anonymous = (parts & UNSAVED_ANONYMOUS) != 0;

@@ -41,7 +41,7 @@ void rollback__note(struct rollback *b, const char *fmt, ...) {
 
 Orlop__SwapFill *rollback__add_part_restore(struct rollback *b, const Orlop__SnapPlace *place,
                                             const struct node *n, const Orlop__SnapPart *p) {
-    Orlop__SwapFill *f = pb_list_new(b->arena, &orlop__swap_fill__descriptor);
+    Orlop__SwapFill *f = pb_new(b->arena, swap_fill);
     if (!f || !(f->place = arena_copy(b->arena, &place->base))) return NULL;
     f->node = n->name;
     if (p) {
@@ -516,7 +516,7 @@ int rollback_plan_with(struct arena *a, const struct state *s, const Orlop__Snap
                          .options = o,
                          .snap = &selected,
                          .app = leftovers_visible_app(s, m->app)};
-    b.swap = ret->swap = pb_list_new(a, &orlop__swap__descriptor);
+    b.swap = ret->swap = pb_new(a, swap);
     ret->manifest = arena_copy(a, &snaps_manifest(s, m->manifest)->base);
     if (!b.swap || !ret->manifest) return err_set(why, -ENOMEM, "rollback");
     b.swap->kind = ORLOP__SWAP__KIND__ROLLBACK;

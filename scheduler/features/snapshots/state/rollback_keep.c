@@ -21,8 +21,8 @@ const Orlop__Snap *keep_find_pre_restore_snapshot(const struct state *s, const O
 static int add_place_to_capture(struct choice *c, const char *node, Orlop__SnapPlace place,
                                 const char *task) {
     Orlop__CaptureRequest *q = map_get(&c->nodes, node);
-    if (!q) q = pb_list_new(&c->arena, &orlop__capture_request__descriptor);
-    Orlop__CapturePlace *p = pb_list_new(&c->arena, &orlop__capture_place__descriptor);
+    if (!q) q = pb_new(&c->arena, capture_request);
+    Orlop__CapturePlace *p = pb_new(&c->arena, capture_place);
     if (!q || !p || map_set(&c->nodes, node, q) < 0) return -ENOMEM;
     for (size_t i = 0; *place.path && i < q->n_places; i++)
         if (str_eq(q->places[i]->place->path, place.path)) return 0;

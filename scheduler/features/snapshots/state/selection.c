@@ -42,7 +42,7 @@ static bool is_replica_selected(const struct choice *c, const char *service, uin
 /* Returns NULL if memory runs out. */
 static Orlop__CaptureRequest *request_for_node(struct choice *c, const struct node *n) {
     Orlop__CaptureRequest *q = map_get(&c->nodes, n->name);
-    if (q || !(q = pb_list_new(&c->arena, &orlop__capture_request__descriptor))) return q;
+    if (q || !(q = pb_new(&c->arena, capture_request))) return q;
     q->app = c->snap.app;
     return map_set(&c->nodes, n->name, q) < 0 ? NULL : q;
 }
@@ -50,7 +50,7 @@ static Orlop__CaptureRequest *request_for_node(struct choice *c, const struct no
 int selection_add_capture_target(struct choice *c, const struct node *n, Orlop__SnapPlace what,
                                  const char *task) {
     Orlop__CaptureRequest *q = request_for_node(c, n);
-    Orlop__CapturePlace *p = pb_list_new(&c->arena, &orlop__capture_place__descriptor);
+    Orlop__CapturePlace *p = pb_new(&c->arena, capture_place);
     if (!q || !p || !(p->place = arena_copy(&c->arena, &what.base)) ||
         !(p->task = arena_strdup(&c->arena, task)))
         return -ENOMEM;
@@ -304,7 +304,7 @@ static int add_frozen_task(struct choice *c, const struct task *t) {
     const struct spec_service *def =
         t->service->oneoff || c->flags & SELECT_VOLUMES ? NULL : spec_find(spec, t->service->name);
     Orlop__CaptureRequest *q = request_for_node(c, t->node);
-    Orlop__CaptureTask *m = pb_list_new(&c->arena, &orlop__capture_task__descriptor);
+    Orlop__CaptureTask *m = pb_new(&c->arena, capture_task);
     if (!q || !m || !(m->task = arena_strdup(&c->arena, t->id))) return -ENOMEM;
     if (def && def->def->snapshot) {
         m->before = def->def->snapshot->before;

@@ -444,9 +444,8 @@ int snaps_save_state(struct arena *a, const struct state *s, Orlop__Snapshot *ou
     void *row;
     out->snapshot_keys = s->snapshot_keys;
     if (!s->snaps) return 0;
-    Orlop__SnapState *m = out->snaps = arena_alloc(a, sizeof *m);
+    Orlop__SnapState *m = out->snaps = pb_new(a, snap_state);
     if (!m) return -ENOMEM;
-    orlop__snap_state__init(m);
     m->snaps = rows_list(a, &s->snaps->snaps, &m->n_snaps);
     m->swaps = rows_list(a, &s->swaps, &m->n_swaps);
     m->manifests = arena_alloc(a, (map_len(&s->snaps->manifests) + 1) * sizeof *m->manifests);
@@ -455,9 +454,8 @@ int snaps_save_state(struct arena *a, const struct state *s, Orlop__Snapshot *ou
     if (!m->snaps || !m->swaps || !m->manifests || !m->verifications || !m->standbys)
         return -ENOMEM;
     for (size_t i = 0; map_next(&s->snaps->manifests, &i, &digest, &row);) {
-        Orlop__SnapManifest *one = m->manifests[m->n_manifests++] = arena_alloc(a, sizeof *one);
+        Orlop__SnapManifest *one = m->manifests[m->n_manifests++] = pb_new(a, snap_manifest);
         if (!one) return -ENOMEM;
-        orlop__snap_manifest__init(one);
         one->digest = (char *) (uintptr_t) digest;
         one->app = row;
     }

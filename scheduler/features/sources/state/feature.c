@@ -190,9 +190,8 @@ static int pause_all(struct state *s, struct replaced_state *old) {
 
 static int save(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
     if (!sources_have_seed(s)) return 0;
-    Orlop__SourceState *m = out->sources = arena_alloc(a, sizeof *m);
+    Orlop__SourceState *m = out->sources = pb_new(a, source_state);
     if (!m) return -ENOMEM;
-    orlop__source_state__init(m);
     m->seed = (ProtobufCBinaryData){sizeof s->source_seed, (uint8_t *) (uintptr_t) s->source_seed};
     m->sources = rows_list(a, &s->sources, &m->n_sources);
     return m->sources ? age_keys_save(a, s, m) : -ENOMEM;

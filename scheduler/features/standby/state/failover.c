@@ -134,7 +134,7 @@ static int plan_promotion(struct arena *a, const struct standby *b,
     if (facts->images.code)
         return err_say(why, facts->images.code == -EINPROGRESS ? -EAGAIN : -EIO, "%s",
                        facts->images.text);
-    Orlop__Swap *w = ret->swap = pb_list_new(a, &orlop__swap__descriptor);
+    Orlop__Swap *w = ret->swap = pb_new(a, swap);
     if (!w) return err_set(why, -ENOMEM, "failover");
     w->id = b->row->ready->swap;
     w->app = b->row->app;
@@ -183,7 +183,7 @@ int failover_plan(struct arena *a, const struct standby *b, const struct standby
         r = source == SOURCE_UP ? plan_lossless_move(a, b, ret, why)
                                 : plan_promotion(a, b, facts, ret, why);
     if (r < 0) return r;
-    Orlop__Failover *f = ret->swap->failover = pb_list_new(a, &orlop__failover__descriptor);
+    Orlop__Failover *f = ret->swap->failover = pb_new(a, failover);
     if (!f || a->exhausted) return err_set(why, -ENOMEM, "failover");
     ret->swap->revision = state_revision(b->owner->app); /* apply checks it, then clears it */
     f->service = b->row->service;

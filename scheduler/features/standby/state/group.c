@@ -110,7 +110,7 @@ void standby_add_volumes_to_swap(struct arena *a, const struct standby *b,
     for (size_t i = 0; i < copy->n_parts; i++) {
         const Orlop__SnapPart *p = copy->parts[i];
         const char *volume = p->place->volume, *home = locality_node(b->state, volume);
-        Orlop__SwapFill *f = pb_list_new(a, &orlop__swap_fill__descriptor);
+        Orlop__SwapFill *f = pb_new(a, swap_fill);
         if (!f || !group_volume(b, volume)) continue;
         f->place = p->place;
         f->node = b->row->node;

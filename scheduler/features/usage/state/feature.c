@@ -93,9 +93,8 @@ static int apply_usage(struct state *s, const Orlop__Entry *e, struct buf *respo
 
 static int save_usage(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
     if (!map_len(&s->usage_accounts) && !map_len(&s->usage_cursors)) return 0;
-    Orlop__UsageState *m = out->usage = arena_alloc(a, sizeof *m);
+    Orlop__UsageState *m = out->usage = pb_new(a, usage_state);
     if (!m) return -ENOMEM;
-    orlop__usage_state__init(m);
     m->accounts = rows_list(a, &s->usage_accounts, &m->n_accounts);
     m->cursors = rows_list(a, &s->usage_cursors, &m->n_cursors);
     return m->accounts && m->cursors ? 0 : -ENOMEM;

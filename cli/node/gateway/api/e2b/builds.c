@@ -212,8 +212,7 @@ static int read_login(struct call *c, struct start *s, struct err *err) {
                        type ? type : "");
     if (image_name_parse(s->request.image, &full, hex, err) < 0) return -EINVAL;
 
-    s->login = need(arena_alloc(&c->arena, sizeof *s->login));
-    orlop__registry_login__init(s->login);
+    s->login = need(pb_new(&c->arena, registry_login));
     s->login->registry = need(arena_strndup(&c->arena, full, strcspn(full, "/")));
     const int r = e2b_read_text(&c->arena, given, "username", &s->login->user, err);
     return r < 0 ? r : e2b_read_text(&c->arena, given, "password", &s->login->password, err);

@@ -145,9 +145,7 @@ int e2b_read_sandbox_page(struct call *c, Orlop__SandboxPage **ret, struct err *
     p->created_after_unix_ms = f.after_ms;
     p->metadata = need(arena_alloc(&c->arena, (f.n_metadata + 1) * sizeof *p->metadata));
     for (; p->n_metadata < f.n_metadata; p->n_metadata++) {
-        Orlop__KeyValue *pair = p->metadata[p->n_metadata] =
-            need(arena_alloc(&c->arena, sizeof *pair));
-        orlop__key_value__init(pair);
+        Orlop__KeyValue *pair = p->metadata[p->n_metadata] = need(pb_new(&c->arena, key_value));
         pair->key = copy_valid_text(c, f.metadata[p->n_metadata].key);
         pair->value = copy_valid_text(c, f.metadata[p->n_metadata].value);
     }
