@@ -31,14 +31,13 @@ bool build_local_possible(void) {
     return false;
 }
 
-int build_local(struct cli *cli, struct client *c, const struct compose_build *what, bool quiet,
-                bool print_digest) {
-    (void) cli, (void) c, (void) what, (void) quiet, (void) print_digest;
+int build_local(struct cli *cli, struct client *, const struct compose_build *, bool, bool) {
+    (void) cli;
     return cli_fail(EXIT_FAILED, "Buildah is " UNAVAILABLE "; " USE_NODE);
 }
 
-int build_helper_main(struct cli *cli, int argc, char **argv) {
-    (void) cli, (void) argc, (void) argv;
+int build_helper_main(struct cli *cli, int, char **) {
+    (void) cli;
     return -1;
 }
 
@@ -54,23 +53,18 @@ int local_node_run_source_job(void) {
     return cli_fail(EXIT_FAILED, "the worker of sources is " UNAVAILABLE);
 }
 
-bool local_node_is_dev_cluster(const struct paths *p) {
-    (void) p;
+bool local_node_is_dev_cluster(const struct paths *) {
     return false;
 }
 
-void local_node_migrating_apps(const struct paths *p, struct strv *apps) {
-    (void) p;
-    (void) apps;
+void local_node_migrating_apps(const struct paths *, struct strv *) {
 }
 
-uint64_t local_node_build_cache_bytes(const struct paths *p) {
-    (void) p;
+uint64_t local_node_build_cache_bytes(const struct paths *) {
     return 0;
 }
 
-int local_node_prune_builds(const struct paths *p, uint64_t *ret_freed) {
-    (void) p;
+int local_node_prune_builds(const struct paths *, uint64_t *ret_freed) {
     *ret_freed = 0;
     return cli_fail(EXIT_FAILED, "the build cache is " UNAVAILABLE "; " USE_NODE);
 }

@@ -14,9 +14,7 @@
 #include "scheduler/listeners/http_port.h"
 #include "scheduler/session/agents.h"
 
-static void answer_version(struct sched *s, struct bus_stream *stream,
-                           const ProtobufCMessage *req) {
-    (void) req;
+static void answer_version(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *) {
     Orlop__VersionAnswer a = ORLOP__VERSION_ANSWER__INIT;
     a.version = (char *) (uintptr_t) ORLOP_VERSION;
     a.role = (char *) (uintptr_t) "scheduler";
@@ -31,8 +29,7 @@ static void forward_node_programs_request(struct sched *s, struct bus_stream *st
 }
 
 static void open_agent_session(struct sched *s, struct bus_stream *stream,
-                               const ProtobufCMessage *req) {
-    (void) req;
+                               const ProtobufCMessage *) {
     agents_accept(s->agents, stream);
 }
 

@@ -44,10 +44,9 @@ void periodic_plan(struct periodic *x, struct plan *p) {
     plan_app_range(x, p, 0, from);
 }
 
-static void on_plan_applied(void *ctx, int status, uint64_t idx) {
+static void on_plan_applied(void *ctx, int status, uint64_t) {
     struct periodic *x = ctx;
     (void) status; /* the next tick retries if needed */
-    (void) idx;
     x->proposing = false;
 }
 

@@ -207,7 +207,7 @@ int backup_step_download(struct backup_step *s) {
         snprintf(d.target, sizeof d.target, "%s/work/%s", path, name);
         r = prepare_part_imports(&d, parts);
         if (r == 0) r = download_parts(&d);
-        (void) !fd_remove_tree(d.store.work, name); /* on failure, garbage collection removes it */
+        (void) fd_remove_tree(d.store.work, name); /* on failure, garbage collection removes it */
     }
     strv_fini(&d.includes);
     fd_close(&d.dir);

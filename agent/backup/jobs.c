@@ -126,9 +126,9 @@ static void on_backup_job_done(void *ctx) {
     free_backup_job_if_unused(j);
 }
 
-static void on_backup_stream_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+static void on_backup_stream_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct backup_job *j = ctx;
-    (void) s, (void) err;
+    (void) err;
     j->stream = NULL;
     j->cancel = true;
     free_backup_job_if_unused(j);

@@ -158,9 +158,8 @@ void core_init_work_queues(struct core *c) {
 
 /* ---- */
 
-static void log_transition(void *ctx, const struct task *t, const char *from, const char *to,
+static void log_transition(void *, const struct task *t, const char *from, const char *to,
                            const char *why) {
-    (void) ctx;
     char name[SPEC_NAME_MAX] = "";
     if (t->st) spec_task_name(t->st->spec, name);
     log_info("task.state",

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "agent/core/pending_call.h"
 
-static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+static void on_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct pending_call *c = ctx;
-    (void) s;
     (void) err;
     c->stream = NULL;
     c->cancelled = true;

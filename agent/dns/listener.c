@@ -223,8 +223,7 @@ static bool handle_query(struct dns_listener *l, struct client *c, const struct 
 
 /* --- UDP --- */
 
-static void on_udp_alloc(uv_handle_t *h, size_t want, uv_buf_t *buf) {
-    (void) want;
+static void on_udp_alloc(uv_handle_t *h, size_t, uv_buf_t *buf) {
     struct dns_listener *l = h->data;
     *buf = uv_buf_init((char *) l->dns->receive, sizeof l->dns->receive);
 }
@@ -324,14 +323,12 @@ static void client_send_response(struct client *c, const uint8_t *message, size_
     if (uv_write(&c->write, (uv_stream_t *) &c->tcp, &b, 1, on_written) < 0) client_close(c);
 }
 
-static void on_client_alloc(uv_handle_t *h, size_t want, uv_buf_t *buf) {
-    (void) want;
+static void on_client_alloc(uv_handle_t *h, size_t, uv_buf_t *buf) {
     struct client *c = h->data;
     *buf = uv_buf_init((char *) c->in + c->in_len, (unsigned) (sizeof c->in - c->in_len));
 }
 
-static void on_client_read(uv_stream_t *s, ssize_t n, const uv_buf_t *buf) {
-    (void) buf;
+static void on_client_read(uv_stream_t *s, ssize_t n, const uv_buf_t *) {
     struct client *c = s->data;
     if (c->closing || n == 0) return;
     if (n < 0) {

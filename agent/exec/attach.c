@@ -19,10 +19,9 @@ void attach__signal(struct session *x, int signal) {
 /* ---- the keeper ---- */
 
 /* INPUT is the terminal master or the stdin pipe, or -1 if the process has no stdin. */
-static void on_attached(void *ctx, int32_t pid, int input) {
+static void on_attached(void *ctx, int32_t, int input) {
     struct session *x = ctx;
     struct channel *c = &x->channels[IN];
-    (void) pid;
     x->id = 0;
     if (x->state == EXEC_OVER || c->fd >= 0 || !x->takes_input) {
         fd_close(&input);
@@ -37,9 +36,8 @@ static void on_attached(void *ctx, int32_t pid, int input) {
     if (x->state != EXEC_OVER) session__report_started(x);
 }
 
-static void on_attach_failed(void *ctx, int status, int32_t wait_status, const struct err *err) {
+static void on_attach_failed(void *ctx, int status, int32_t, const struct err *err) {
     struct session *x = ctx;
-    (void) wait_status;
     x->id = 0;
     if (x->state != EXEC_OVER)
         session__fail(x, status, err && err->text[0] ? err->text : err_text(status));
@@ -68,15 +66,12 @@ static void finish_attach(struct session *x, bool output_complete) {
     session__over(x);
 }
 
-static void on_exit_check_running(void *ctx, int32_t pid, int input) {
-    (void) pid;
+static void on_exit_check_running(void *ctx, int32_t, int input) {
     fd_close(&input);
     finish_attach(ctx, true);
 }
 
-static void on_exit_check_stopped(void *ctx, int status, int32_t wait_status,
-                                  const struct err *err) {
-    (void) wait_status;
+static void on_exit_check_stopped(void *ctx, int status, int32_t, const struct err *err) {
     (void) err;
     finish_attach(ctx, status != -ECONNRESET);
 }

@@ -164,10 +164,7 @@ static void poll_connect(void *ctx) {
                     poll_connect, f);
 }
 
-static void on_data_before_connect(void *ctx, struct bus_stream *s, const uint8_t *body,
-                                   size_t len) {
-    (void) body;
-    (void) len;
+static void on_data_before_connect(void *ctx, struct bus_stream *s, const uint8_t *, size_t) {
     timer_stop(&((struct port_forward *) ctx)->timer);
     stop_polling(ctx);
     bus_fail(s, EPROTO, "received data before the connection was established");
@@ -177,9 +174,8 @@ static void on_end_before_connect(void *ctx, struct bus_stream *s) {
     on_data_before_connect(ctx, s, NULL, 0);
 }
 
-static void on_close_before_connect(void *ctx, struct bus_stream *s, const struct err *err) {
+static void on_close_before_connect(void *ctx, struct bus_stream *, const struct err *err) {
     struct port_forward *f = ctx;
-    (void) s;
     f->stream = NULL;
     if (!f->opening) end_forward(f, err);
 }
@@ -247,10 +243,9 @@ static void on_netns_opened(void *ctx) {
 
 /* --- micro-VMs: the guest connects, and its control channel carries the data --- */
 
-static void on_guest_connect_result(uv_poll_t *h, int status, int events) {
+static void on_guest_connect_result(uv_poll_t *h, int status, int) {
     struct port_forward *f = h->data;
     struct exec_packet p;
-    (void) events;
     const ssize_t n = recv(f->exec, &p, sizeof p, MSG_DONTWAIT);
     if (n < 0 && errno == EAGAIN && status == 0) return;
     stop_polling(f);

@@ -94,9 +94,8 @@ static void kill_hung_process(struct daemon *d) {
 }
 
 /* An error means that the daemon has exited without accepting the connection. */
-static void on_response(uv_poll_t *poll, int status, int events) {
+static void on_response(uv_poll_t *poll, int status, int) {
     struct daemon *d = poll->data;
-    (void) events;
     end_probe(d);
     if (status < 0) return;
     d->unanswered = 0;

@@ -4,8 +4,7 @@
 #include "proto/base/log.h"
 #include "runtime/linux/reserve.h"
 
-static void refill_disk_reserve(void *ctx) {
-    (void) ctx;
+static void refill_disk_reserve(void *) {
     int r = reserve_preallocate_files();
     if (r < 0) log_warn("disk.reserve", "err=\"%s\"", err_text(r));
 }

@@ -28,8 +28,7 @@ static bool is_any_process_waiting_for_io(void) {
 
 /* Even an empty write blocks on a frozen file system. On a stalled device, whatever uses it waits for I/O, so an idle node need not
  * write. A write that fails has not stalled, and a full disk is reported separately. */
-static void *write_one_byte(void *ctx) {
-    (void) ctx;
+static void *write_one_byte(void *) {
     int fd = open(probe.path, O_WRONLY | O_CREAT | O_DSYNC | O_CLOEXEC, 0600);
     const size_t bytes = is_any_process_waiting_for_io() ? 1 : 0;
     if (fd >= 0) (void) !pwrite(fd, "", bytes, 0);

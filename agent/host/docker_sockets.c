@@ -32,14 +32,13 @@ static void on_stream_freed(void *ctx) {
     free_if_unused(d);
 }
 
-static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint32_t method,
+static void on_request(void *ctx, struct bus_conn *, struct bus_stream *s, uint32_t method,
                        const uint8_t *body, size_t len) {
     static const struct bus_stream_ops no_callbacks = {0};
     struct docker_socket *d = ctx;
     struct bus_conn *leader = d->all->leader(d->all->ctx);
     struct bus_stream *out;
     Orlop__ForTask m = ORLOP__FOR_TASK__INIT;
-    (void) c;
     m.task = d->task;
     m.method = method;
     m.body = (ProtobufCBinaryData){len, (uint8_t *) (uintptr_t) body};

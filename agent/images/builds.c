@@ -61,12 +61,11 @@ static void fetch_base_image(struct agent_builds *all, struct bus_stream *s, con
     bus_fail(s, retry && why.code == -EAGAIN ? -EINPROGRESS : -EIO, "%s", why.text);
 }
 
-static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint32_t method,
+static void on_request(void *ctx, struct bus_conn *, struct bus_stream *s, uint32_t method,
                        const uint8_t *body, size_t len) {
     struct agent_builds *all = ctx;
     bool allowed = method == ORLOP__METHOD__IMAGE_LIST || method == ORLOP__METHOD__IMAGE_RESOLVE ||
                    method == ORLOP__METHOD__IMAGE_IMPORT;
-    (void) c;
     if (method == ORLOP__IMAGES_METHOD__IMAGE_KEEP)
         fetch_base_image(all, s, body, len);
     else if (!allowed || !agent_images_request(all->images, s, method, body, len))

@@ -8,11 +8,7 @@
 #include "agent/images/internal.h"
 #include "proto/base/mem.h"
 
-void agent_images__reject_stream_data(void *ctx, struct bus_stream *s, const uint8_t *body,
-                                      size_t len) {
-    (void) ctx;
-    (void) body;
-    (void) len;
+void agent_images__reject_stream_data(void *, struct bus_stream *s, const uint8_t *, size_t) {
     bus_fail(s, EPROTO, "this request takes no data");
 }
 
@@ -23,9 +19,8 @@ static void free_call(struct images_call *c) {
     agent_images__unref(owner);
 }
 
-static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+static void on_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct images_call *c = ctx;
-    (void) s;
     (void) err;
     c->stream = NULL;
     c->needless = c->job.threads != &c->owner->threads;

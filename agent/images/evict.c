@@ -52,7 +52,7 @@ static void remove_images_over_quota(void *ctx) {
     const struct image_prune p = {.in_use = &h->started, .takes = h->takes, .only = &left};
     int r = image_quota_release(s, &h->share.of, h->takes, &h->excess, &h->started, &left);
     if (r < 0) (void) err_set(&h->err, r, "cannot release the tenant's images");
-    if (r == 0 && left.n) (void) !image_prune(s, &p, &h->removed, &h->err);
+    if (r == 0 && left.n) (void) image_prune(s, &p, &h->removed, &h->err);
     strv_fini(&left);
 }
 

@@ -49,11 +49,9 @@ static void on_fetch_done(void *ctx, int result, const struct err *err) {
     f->err = *err;
 }
 
-static void on_pulled(void *ctx, int result, const struct err *err, const struct image_info *info,
-                      bool remote) {
+static void on_pulled(void *ctx, int result, const struct err *err, const struct image_info *,
+                      bool) {
     struct fetch *f = ctx;
-    (void) info;
-    (void) remote;
     f->pull = NULL;
     on_fetch_done(f, result, err);
 }

@@ -68,9 +68,8 @@ static void on_up(void *ctx, struct bus_conn *c) {
         bus_conn_close(c);
 }
 
-static void on_down(void *ctx, struct bus_conn *c, const struct err *why) {
+static void on_down(void *ctx, struct bus_conn *c, const struct err *) {
     struct agent_images *a = ctx;
-    (void) why;
     (void) count_peer_connection(a, c, false);
     a->guests--;
     agent_images__unref(a);
@@ -173,9 +172,8 @@ static void respond_once_blobs_are_known(void *ctx) {
         respond_with_blobs(detach_blobs_request(o), o->arrival ? &o->arrival->blobs : &o->blobs);
 }
 
-static void on_blobs_request_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+static void on_blobs_request_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct offer *o = ctx;
-    (void) s;
     (void) err;
     timer_stop(&o->timer);
     o->blobs_request = NULL;

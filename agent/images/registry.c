@@ -64,15 +64,13 @@ static void on_resolved(void *ctx, int result, const struct err *err, const stru
     finish_call(ctx, result, err, info, remote, false);
 }
 
-static void on_writable(void *ctx, struct bus_stream *s) {
+static void on_writable(void *ctx, struct bus_stream *) {
     struct call *c = ctx;
-    (void) s;
     if (c->pull) send_progress(c, c->pull);
 }
 
-static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+static void on_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct call *c = ctx;
-    (void) s;
     (void) err;
     c->stream = NULL;
     if (c->pull) pull_stop(c->pull);

@@ -174,15 +174,13 @@ static void queue_read(struct sending *s) {
     }
 }
 
-static void on_writable(void *ctx, struct bus_stream *stream) {
+static void on_writable(void *ctx, struct bus_stream *) {
     struct sending *s = ctx;
-    (void) stream;
     if (!s->working && s->n > 0) send_chunk(s);
 }
 
-static void on_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void on_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct sending *s = ctx;
-    (void) stream;
     (void) err;
     s->stream = NULL;
     if (!s->working) close_sending(s);

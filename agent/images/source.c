@@ -289,9 +289,8 @@ static void on_source_response(void *ctx, struct bus_stream *stream, const uint8
     arena_fini(&a);
 }
 
-static void on_source_request_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void on_source_request_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct source *s = ctx;
-    (void) stream;
     s->source_request = NULL;
     /* The pointer is only known to be valid while the stream is open. */
     s->scheduler = NULL;

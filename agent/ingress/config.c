@@ -264,5 +264,5 @@ void config_parse_ports(const char *text, uint32_t *ret_http, uint32_t *ret_http
     snprintf(line, sizeof line, "%.*s", (int) strcspn(text, "\n"), text);
     const char *first = strsep(&second, " ");
     if (second && str_to_u32(first, UINT16_MAX, ret_http) == 0)
-        (void) !str_to_u32(second, UINT16_MAX, ret_https);
+        (void) str_to_u32(second, UINT16_MAX, ret_https);
 }

@@ -134,14 +134,14 @@ void haproxy_stop_gracefully(struct haproxy *h) {
         (void) !sys_pidfd_send_signal(h->pidfd, SIGUSR1);
         h->leaving = steal_fd(&h->pidfd);
     }
-    (void) !fd_remove_tree(AT_FDCWD, h->dir);
+    (void) fd_remove_tree(AT_FDCWD, h->dir);
 }
 
 void haproxy_kill(struct haproxy *h) {
     adopt_running_haproxy(h);
     kill_and_reap(&h->pidfd);
     kill_and_reap(&h->leaving);
-    (void) !fd_remove_tree(AT_FDCWD, h->dir);
+    (void) fd_remove_tree(AT_FDCWD, h->dir);
 }
 
 /* --- starting HAProxy ------------------------------------------------------------------------- */

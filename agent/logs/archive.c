@@ -94,16 +94,14 @@ static void delete_logs_of_removed_app(struct log_archive *a, const Orlop__AppIn
             log->state = RETENTION_DELETED;
 }
 
-static void on_response(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
-    (void) s;
+static void on_response(void *ctx, struct bus_stream *, const uint8_t *body, size_t len) {
     buf_add(&((struct log_archive *) ctx)->response, body, len);
 }
 
-static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+static void on_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct log_archive *a = ctx;
     const Orlop__AppInstances *m = NULL;
     SCOPED_ARENA(arena, MESSAGE_BUDGET);
-    (void) s;
     a->request = NULL;
     if (!err->code && !buf_error(&a->response) && a->core->stop == CORE_RUNS)
         m = arena_unpack(&arena, &orlop__app_instances__descriptor, buf_str(&a->response),
@@ -130,7 +128,7 @@ static int query_leader_for_removed_apps(struct log_archive *a) {
     for (size_t i = 0; map_next(&a->logs, &i, NULL, &value);) {
         const Orlop__RetainedLog *info = ((struct retained_log *) value)->info;
         if (map_get(&seen, app_instance_key(info->app, info->app_instance, key))) continue;
-        (void) !map_set(&seen, key, a); /* a duplicate is harmless */
+        (void) map_set(&seen, key, a); /* a duplicate is harmless */
         Orlop__AppInstance *one = &apps[m.n_apps];
         orlop__app_instance__init(one);
         one->app = info->app;

@@ -45,13 +45,11 @@ static int socket_error(struct err *err, int code) {
 
 /* ---- certificates ---- */
 
-static int no_password(char *buf, int size, int writing, void *ctx) {
-    (void) buf, (void) size, (void) writing, (void) ctx;
+static int no_password(char *, int, int, void *) {
     return -1;
 }
 
-static int trust_certificate(SSL_CTX *c, X509 *x, bool first) {
-    (void) first;
+static int trust_certificate(SSL_CTX *c, X509 *x, bool) {
     return X509_STORE_add_cert(SSL_CTX_get_cert_store(c), x);
 }
 

@@ -37,7 +37,7 @@ const Orlop__TaskSpec *dns_client_find_task_by_address(const struct map *tasks, 
             if (!map_next(tasks, &at, NULL, &t)) return NULL;
         while (!has_address(t, address));
         if (map_len(places) == CACHE_MAX) map_fini(places);
-        (void) !map_set(places, key, (void *) (uintptr_t) (at - 1)); /* only a cache */
+        (void) map_set(places, key, (void *) (uintptr_t) (at - 1)); /* only a cache */
     }
     return ((const struct astore_task *) t)->spec;
 }

@@ -283,11 +283,9 @@ void afirewall_rescan_if_mode_changed(struct afirewall *f) {
 
 /* ---- iptables-legacy ---- */
 
-static void on_xtables_lock_event(uv_poll_t *h, int status, int events) {
+static void on_xtables_lock_event(uv_poll_t *h, int, int) {
     struct afirewall *f = container_of(h, struct afirewall, legacy);
     char buf[4096];
-    (void) status;
-    (void) events;
     while (read(f->legacy_fd, buf, sizeof buf) > 0) {
     }
     afirewall_schedule_rescan(f);

@@ -40,8 +40,7 @@ static void start_next_job(struct net_thread *k) {
 
 /* ---- the network library's own events ---- */
 
-static void dispatch(struct net_thread_job *j, struct net *n) {
-    (void) j;
+static void dispatch(struct net_thread_job *, struct net *n) {
     net_dispatch(n);
 }
 
@@ -53,9 +52,7 @@ static void queue_event_dispatch(struct net_thread *k) {
     net_thread_queue(k, &k->dispatch);
 }
 
-static void on_readable(uv_poll_t *h, int status, int events) {
-    (void) status;
-    (void) events;
+static void on_readable(uv_poll_t *h, int, int) {
     queue_event_dispatch(h->data);
 }
 

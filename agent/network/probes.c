@@ -154,9 +154,8 @@ static void receive_probe_packets(struct aprobes *p) {
 }
 
 /* libuv stops polling after an error, such as the device going down. The next round resumes it. */
-static void on_readable(uv_poll_t *h, int status, int events) {
+static void on_readable(uv_poll_t *h, int, int) {
     struct aprobes *p = h->data;
-    (void) status, (void) events;
     receive_probe_packets(p);
     if (p->reads == READS_PER_ROUND) uv_poll_stop(h);
     schedule_unreachable_update(p);
@@ -256,7 +255,7 @@ struct aprobes *aprobes_new(struct core *core, struct net_thread *kernel,
                           .socket = {.fd = -1},
                           .job = {.run = reconnect, .after = on_peers_reconnected}};
     probe_table_init(&p->table, &ops, p);
-    (void) !probe_result_save(&core->paths, &p->saved); /* discards the previous agent's result */
+    (void) probe_result_save(&core->paths, &p->saved); /* discards the previous agent's result */
     return p;
 }
 

@@ -17,7 +17,7 @@ static void find_by_sandbox(const struct paths *p, const char *sandbox,
                             char buf[static CGROUP_NAME_MAX]) {
     struct strv all = {0};
     size_t len = strlen(sandbox);
-    (void) !cgroup_list(p->cgroup, &all); /* a cgroup missed here is later treated as a stray */
+    (void) cgroup_list(p->cgroup, &all); /* a cgroup missed here is later treated as a stray */
     for (size_t i = 0; i < all.n; i++)
         if (str_starts(all.v[i], sandbox) && all.v[i][len] == '-')
             snprintf(buf, CGROUP_NAME_MAX, "%s", all.v[i]);

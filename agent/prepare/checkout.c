@@ -40,7 +40,7 @@ static void report_displaced_files(const struct mounts *m, const char *dir,
 
     auto_free char *path = displaced_path(m->in->paths, m->in->task->task);
     if (path)
-        (void) !fd_replace_file(AT_FDCWD, path, text, strlen(text), 0600); /* the log has it too */
+        (void) fd_replace_file(AT_FDCWD, path, text, strlen(text), 0600); /* the log has it too */
 }
 
 /* *RET is NULL if the commit has no files for MOUNT. */

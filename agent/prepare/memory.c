@@ -48,7 +48,7 @@ void prepare_memory_save_resume_result(const struct paths *p, const char *task,
     auto_fd int fd =
         dir < 0 ? -1 : openat(dir, RESULT_FILE, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     snprintf(result, sizeof result, "%s%s", str_empty(why_not) ? "+" : "-", why_not ? why_not : "");
-    if (fd >= 0) (void) !fd_write_all(fd, result, strlen(result));
+    if (fd >= 0) (void) fd_write_all(fd, result, strlen(result));
 }
 
 static int claim_saved_memory(int dir, const struct prepare_input *in, struct err *why) {

@@ -148,7 +148,7 @@ static struct quota_use measure_files_without_quota(const char *anonymous) {
         if (str_eq(e->d_name, ".") || str_eq(e->d_name, "..") || quota_is_limited(path)) continue;
         auto_fd int dir = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
         if (dir < 0) continue;
-        (void) !quota_measure(dir, &bytes, &files); /* a partial count is acceptable */
+        (void) quota_measure(dir, &bytes, &files); /* a partial count is acceptable */
         if (fstatat(dir, "disk", &st, AT_SYMLINK_NOFOLLOW) == 0)
             of_disk = (uint64_t) st.st_blocks * 512;
         all.bytes += bytes > of_disk ? bytes - of_disk : 0;

@@ -108,7 +108,7 @@ int volume_identity_list_missing(struct strv *ret, size_t max) {
 static bool copy_is_arriving(const char *name, int volume) {
     uint64_t bytes = 0, files = 0;
     if (!volume_identity_is_missing(name)) return false;
-    (void) !quota_measure(volume, &bytes, &files); /* what it has counted so far will do */
+    (void) quota_measure(volume, &bytes, &files); /* what it has counted so far will do */
 
     const int64_t now_ms = clock_mono_ms();
     pthread_mutex_lock(&missing_mutex);
@@ -285,7 +285,7 @@ static void check_recorded_volumes(const struct paths *p) {
         if (!suffix || !str_eq(suffix, SUFFIX)) continue;
 
         snprintf(name, sizeof name, "%.*s", (int) (suffix - e->d_name), e->d_name);
-        if (volumes_name_ok(name)) (void) !check_volume(p, name, 0, NULL);
+        if (volumes_name_ok(name)) (void) check_volume(p, name, 0, NULL);
     }
     if (d) closedir(d);
 }
@@ -296,7 +296,7 @@ static void adopt_unrecorded_volumes(const struct paths *p) {
     DIR *d = opendir(paths_state(p, "volumes", path));
     for (const struct dirent *e; (e = fd_next_entry(d));)
         if (volumes_name_ok(e->d_name) && access(record_path(p, e->d_name, path), F_OK) < 0)
-            (void) !check_volume(p, e->d_name, 0, NULL);
+            (void) check_volume(p, e->d_name, 0, NULL);
     if (d) closedir(d);
 }
 

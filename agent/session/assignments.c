@@ -49,8 +49,7 @@ static void drop_first_assignment(struct asession *s) {
 }
 
 /* A deployment leaves free blocks in the middle of the heap, which glibc would keep. */
-static void trim_heap(void *ctx) {
-    (void) ctx;
+static void trim_heap(void *) {
     (void) malloc_trim(0);
 }
 

@@ -36,8 +36,7 @@ static void on_data(void *ctx, struct bus_stream *stream, const uint8_t *body, s
     bus_fail(stream, -EBADMSG, "malformed session message");
 }
 
-static void on_writable(void *ctx, struct bus_stream *stream) {
-    (void) stream;
+static void on_writable(void *ctx, struct bus_stream *) {
     session__send_pending_messages(((struct link *) ctx)->session);
 }
 
@@ -49,10 +48,9 @@ static int64_t reopen_delay_ms(const struct link *l, int code) {
                                                                 : SESSION_REOPEN_MS;
 }
 
-static void on_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void on_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct link *l = ctx;
     struct asession *s = l->session;
-    (void) stream;
     l->stream = NULL;
     const int64_t delay_ms = reopen_delay_ms(l, err->code);
     l->again_ms = clock_mono_ms() + delay_ms;

@@ -122,9 +122,8 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *stream,
         bus_fail(stream, EPERM, "only the cluster's schedulers may send requests to an agent");
 }
 
-static void on_dial_failed(void *ctx, struct bus_conn *c, const struct err *why) {
+static void on_dial_failed(void *ctx, struct bus_conn *c, const struct err *) {
     struct place *p = find_scheduler_by_conn(ctx, c);
-    (void) why;
     if (p) p->since_ms = clock_mono_ms(); /* restart the timeout for the next attempt */
 }
 

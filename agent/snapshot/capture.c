@@ -383,11 +383,10 @@ static void capture_job_done(void *ctx) {
 
 /* ---- the stream ---- */
 
-static void on_leader_step_request(void *ctx, struct bus_stream *s, const uint8_t *body,
+static void on_leader_step_request(void *ctx, struct bus_stream *, const uint8_t *body,
                                    size_t len) {
     struct capture *c = ctx;
     struct arena a;
-    (void) s;
     arena_init(&a, 1 << 16);
     const Orlop__CaptureOrder *m = arena_unpack(&a, &orlop__capture_order__descriptor, body, len);
     Orlop__CaptureOrder__Step order = m ? m->step : ORLOP__CAPTURE_ORDER__STEP__STEP_UNSET;
@@ -409,9 +408,8 @@ static void on_leader_step_request(void *ctx, struct bus_stream *s, const uint8_
     }
 }
 
-static void on_capture_stream_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+static void on_capture_stream_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct capture *c = ctx;
-    (void) s;
     (void) err;
     c->stream = NULL;
     fail_and_release_capture(c, -ECANCELED, "the operation was cancelled");

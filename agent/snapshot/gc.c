@@ -124,7 +124,7 @@ static void respond_with_gc_result(void *ctx) {
     m.unswept = j->unswept.v;
     m.n_unswept = j->unswept.n;
     if (s && j->err.code) {
-        (void) !bus_send_pb(
+        (void) bus_send_pb(
             s, &m.base); /* without this response, the leader counts no store as swept */
         bus_fail(s, j->err.code, "%s", j->err.text);
     } else if (s) {

@@ -118,11 +118,9 @@ static int start_helper(struct paths *paths, const struct task *t, int folder, i
     return 0;
 }
 
-static void on_criu_response(uv_poll_t *h, int status, int events) {
+static void on_criu_response(uv_poll_t *h, int, int) {
     struct criu_saving *s = container_of(h, struct criu_saving, poll);
     struct criu_response a;
-    (void) status;
-    (void) events;
     uv_poll_stop(h);
     if (read(s->answer, &a, sizeof a) != sizeof a)
         err_say(&a.err, -EIO, "orlop-criu exited without a response");

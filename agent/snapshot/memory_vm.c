@@ -20,11 +20,9 @@ struct saving {
     void *ctx;
 };
 
-static int check_vm_has_save_socket(struct asnapshots *p, const struct task *t,
-                                    const Orlop__CaptureRequest *q, struct err *err) {
-    (void) q;
+static int check_vm_has_save_socket(struct asnapshots *, const struct task *t,
+                                    const Orlop__CaptureRequest *, struct err *err) {
     auto_fd int fd = vm_socket_open_path_in_jail(t, VM_SAVE_SOCKET, err);
-    (void) p;
     if (fd != -ENOENT) return fd < 0 ? fd : 0;
     return err_say(
         err, -ENOTSUP,
@@ -62,10 +60,9 @@ static int pause_vm(struct asnapshots *p, struct task *t, void **saving, struct 
     return r;
 }
 
-static void on_vm_response(uv_poll_t *h, int status, int events) {
+static void on_vm_response(uv_poll_t *h, int status, int) {
     struct saving *s = h->data;
     struct err err = {0};
-    (void) events;
     int r = read_response(s->socket, &err);
     if (r == 0 && status == 0) return;
     if (r == 0) err_set(&err, status, "cannot poll the micro-VM's socket");
@@ -73,14 +70,13 @@ static void on_vm_response(uv_poll_t *h, int status, int events) {
     s->done(s->ctx, &err);
 }
 
-static int start_vm_memory_save(struct asnapshots *p, struct task *t, int folder, memory_done done,
+static int start_vm_memory_save(struct asnapshots *, struct task *t, int folder, memory_done done,
                                 void *ctx, void **saving, struct err *err) {
     static const char *const names[] = VM_SAVED_FILES;
     struct saving *s = *saving;
     int files[] = {-1, -1, -1}, r = 0;
     const Orlop__SandboxOrders *sandbox = t->st->spec->sandbox;
     const char mode = sandbox && sandbox->pausing ? VM_SAVE_HOLD : 0;
-    (void) p;
     for (size_t i = 0; r == 0 && i < VM_SAVED__COUNT; i++) {
         files[i] = openat(folder, names[i], O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
         if (files[i] < 0) r = -errno;

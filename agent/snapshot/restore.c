@@ -322,7 +322,7 @@ static void choose_base(const struct restore_dir *f, const struct snapstore_id *
                         struct stage_base *b) {
     if (open_base(f->unused_dir, b) && snapstore_id_eq(&b->tree, tree)) return;
     close_base(b);
-    (void) !fd_remove_tree(AT_FDCWD, f->unused_dir);
+    (void) fd_remove_tree(AT_FDCWD, f->unused_dir);
 
     if (!open_base(f->base_dirs[0], b)) (void) open_base(f->base_dirs[1], b);
 }
@@ -340,7 +340,7 @@ static int check_staged_files(int dir, const char *path, const struct snapstore 
 /* Release 0.5 recorded no checksum, and a user deletes it to accept changed files. */
 static void adopt_staged_files(const struct restore_dir *f, int dir) {
     if (!is_volume_restore(f) || entry_exists(dir, STAGED_CHECKSUM_FILE)) return;
-    (void) !staged_checksum_record(dir, "new"); /* a full disk must not prevent a failover */
+    (void) staged_checksum_record(dir, "new"); /* a full disk must not prevent a failover */
 }
 
 /* If a different tree is already staged, only the difference is restored. */
@@ -397,8 +397,8 @@ int restore_dir_stage(const struct restore_dir *f, const struct snapstore *store
     how.base_dir = base.files;
     const int r = stage_tree(f, store, how, err);
 
-    if (r == -EBADMSG && how.base) (void) !staged_checksum_invalidate(base.dir);
-    if (r == 0 && is_volume_restore(f)) (void) !fd_remove_tree(AT_FDCWD, f->unused_dir);
+    if (r == -EBADMSG && how.base) (void) staged_checksum_invalidate(base.dir);
+    if (r == 0 && is_volume_restore(f)) (void) fd_remove_tree(AT_FDCWD, f->unused_dir);
     close_base(&base);
     return r;
 }

@@ -33,10 +33,9 @@ int asnapshots_new(struct core *core, struct klink *k, const struct map *volumes
 }
 
 /* The leader measures the age of standby copies with this clock, which no election or time change affects. */
-static void respond_with_boot_clock(struct asnapshots *p, struct bus_stream *s, const uint8_t *body,
-                                    size_t len) {
+static void respond_with_boot_clock(struct asnapshots *p, struct bus_stream *s, const uint8_t *,
+                                    size_t) {
     Orlop__NodeClock m = ORLOP__NODE_CLOCK__INIT;
-    (void) body, (void) len;
     m.boot_id = (char *) (uintptr_t) astore_info(p->core->store)->boot_id;
     m.boottime_ms = (uint64_t) clock_boot_ms();
     bus_respond_pb(s, &m.base);

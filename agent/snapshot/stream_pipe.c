@@ -210,22 +210,19 @@ static void on_stream_data(void *ctx, struct bus_stream *s, const uint8_t *body,
     unlock_and_signal(c);
 }
 
-static void on_stream_end(void *ctx, struct bus_stream *s) {
+static void on_stream_end(void *ctx, struct bus_stream *) {
     struct stream_pipe *c = ctx;
-    (void) s;
     pthread_mutex_lock(&c->lock);
     c->ended = true;
     unlock_and_signal(c);
 }
 
-static void on_stream_writable(void *ctx, struct bus_stream *s) {
-    (void) s;
+static void on_stream_writable(void *ctx, struct bus_stream *) {
     send_output_and_credit(ctx);
 }
 
-static void on_stream_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+static void on_stream_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct stream_pipe *c = ctx;
-    (void) s;
     c->stream = NULL;
     stream_pipe_cancel(c, err->code ? err->code : -EPIPE, err->text);
 }

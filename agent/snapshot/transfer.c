@@ -117,9 +117,8 @@ static void start_pipe(struct pack_job *j, struct bus_stream *s) {
 
 /* ---- between nodes ---- */
 
-static void on_scheduler_stream_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+static void on_scheduler_stream_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct pack_job *j = ctx;
-    (void) s;
     (void) err;
     j->asked = NULL;
     if (j->conduit) stream_pipe_cancel(j->conduit, -ECANCELED, "the operation was cancelled");
@@ -136,8 +135,7 @@ static void accept_scheduler_stream(struct pack_job *j, struct bus_stream *s) {
 }
 
 static void on_peer_connected(struct agent_images_peer *g, struct bus_stream *s,
-                              const Orlop__ImageTake *m) {
-    (void) m;
+                              const Orlop__ImageTake *) {
     agent_images_revoke_peer(g);
     start_pipe(container_of(g, struct pack_job, guest), s);
 }

@@ -173,7 +173,7 @@ static void find_largest_users(struct memory_watch *w) {
         in_containers += bytes;
         /* Without memory, the list is incomplete. */
         if (bytes >> 10)
-            (void) !map_set(&kib_by_service, name, (void *) (kib + (uintptr_t) (bytes >> 10)));
+            (void) map_set(&kib_by_service, name, (void *) (kib + (uintptr_t) (bytes >> 10)));
     }
 
     memset(w->latest.users, 0, sizeof w->latest.users);

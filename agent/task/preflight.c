@@ -43,9 +43,8 @@ static void respond(struct preflight *p) {
 
 static void try_next_mount(void *ctx);
 
-static void on_mounted(void *ctx, int fd, bool file, const struct err *err) {
+static void on_mounted(void *ctx, int fd, bool, const struct err *err) {
     struct preflight *p = ctx;
-    (void) file;
     if (fd >= 0)
         fd_close(&fd);
     else if (fd != -ENOENT || !p->may_be_missing)

@@ -30,11 +30,9 @@ static void log_cold_boot(const char *task, const struct microvm_state *s) {
         log_warn("vm.copy", "task=%s err=\"%s\" next=\"booted instead\"", task, s->booted_because);
 }
 
-static void on_status_file_changed(uv_fs_event_t *h, const char *name, int events, int status) {
+static void on_status_file_changed(uv_fs_event_t *h, const char *, int, int status) {
     struct machine *v = container_of(h, struct machine, report);
     struct microvm_state s;
-    (void) name;
-    (void) events;
     microvm_read_state(&v->core->paths, v->task->id, &s);
     if (!s.runs && status == 0) return; /* the keeper reports an exit */
     log_cold_boot(v->task->id, &s);

@@ -27,10 +27,7 @@ static void update_suspension_state(const struct vm_suspension *v) {
                                             .text = s.suspend_error});
 }
 
-static void on_report_changed(uv_fs_event_t *h, const char *name, int events, int status) {
-    (void) name;
-    (void) events;
-    (void) status;
+static void on_report_changed(uv_fs_event_t *h, const char *, int, int) {
     update_suspension_state(h->data);
 }
 

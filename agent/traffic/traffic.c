@@ -72,10 +72,8 @@ static void on_pause_over(void *ctx) {
     ensure(uv_poll_start(&t->poll, UV_READABLE, on_pipe_readable) == 0);
 }
 
-static void on_pipe_readable(uv_poll_t *poll, int status, int events) {
+static void on_pipe_readable(uv_poll_t *poll, int, int) {
     struct traffic *t = poll->data;
-    (void) status;
-    (void) events;
     (void) uv_poll_stop(poll);
     timer_repeat(&t->pause, t->core->loop, READ_PAUSE_MS, READ_PAUSE_MS, on_pause_over, t);
 }

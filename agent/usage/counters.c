@@ -41,7 +41,7 @@ static void index_net_dev_lines(char *text, struct map *ret) {
         char *colon = strchr(line, ':');
         if (!colon) continue;
         *colon = '\0';
-        (void) !map_set(ret, line + strspn(line, " "), colon + 1);
+        (void) map_set(ret, line + strspn(line, " "), colon + 1);
     }
 }
 
@@ -193,7 +193,7 @@ void counters_save_for_next_attempt(const struct paths *p, const Orlop__TaskSpec
     snprintf(sum.sandbox, sizeof sum.sandbox, "%s", sandbox);
     memcpy(sum.values, t.values, sizeof sum.values);
     auto_fd int fd = open_saved_counters(p, t.task, O_WRONLY | O_CREAT);
-    if (fd >= 0) (void) !fd_write_all(fd, &sum, sizeof sum);
+    if (fd >= 0) (void) fd_write_all(fd, &sum, sizeof sum);
 }
 
 void counters_read(struct counters *c) {

@@ -57,7 +57,7 @@ static void store_usage_samples(struct history *h) {
     double seconds = (double) (now->read_ns - before->read_ns) / 1e9;
     struct map known = {0};
     for (size_t i = 0; i < before->n; i++) /* an allocation failure causes a gap */
-        (void) !map_set(&known, before->v[i].sandbox, before->v[i].values);
+        (void) map_set(&known, before->v[i].sandbox, before->v[i].values);
     usage_ring_begin_step(&h->hour, h->step);
     struct usage_ring_point p = usage_point_from_counters(
         now->node, before->read_ns ? before->node : NULL, of_node, seconds);

@@ -182,7 +182,7 @@ static void read_task_usage(struct job *j, const char *parent, const struct sand
         u->has_accepted = process_read_tcp_passive_opens(s->pid, s->name, &u->accepted);
     struct listing l = {.job = j, .in = s, .of = u};
     if (j->processes && !u->own_kernel)
-        (void) !cgroup_list_processes(parent, s->cgroup, add_process, &l);
+        (void) cgroup_list_processes(parent, s->cgroup, add_process, &l);
 }
 
 static void read_usage(void *ctx) {

@@ -148,12 +148,10 @@ static void handle_event(struct anonymous_watch *w, const struct inotify_event *
     }
 }
 
-static void on_inotify_readable(uv_poll_t *poll, int status, int events) {
+static void on_inotify_readable(uv_poll_t *poll, int, int) {
     struct anonymous_watch *w = poll->data;
     char buf[4096];
     struct inotify_event e;
-    (void) status;
-    (void) events;
     ssize_t n = read(w->inotify, buf, sizeof buf);
     for (size_t at = 0; n > 0 && at + sizeof e <= (size_t) n; at += sizeof e + e.len) {
         memcpy(&e, buf + at, sizeof e);

@@ -126,11 +126,10 @@ static int read_response(const struct place *p, bool *ret_file, struct err *err)
     return err_say(err, a.err.code < 0 ? a.err.code : -EPROTO, "%s", a.err.text);
 }
 
-static void on_exited(void *ctx, int wait_status) {
+static void on_exited(void *ctx, int) {
     struct place *p = ctx;
     struct err err = {0};
     bool file = false;
-    (void) wait_status;
     int fd = read_response(p, &file, &err);
     fd_close(&p->helper.control);
     struct waiter *w = p->hangs ? NULL : first_waiter(p);

@@ -234,7 +234,7 @@ static void learn_of_schedulers(struct client *c, const char *dir, const struct 
     const int r = client_try(c, ORLOP__METHOD__RENEW, &q, a, &answer, NULL);
     (void) client_set_retry_ms(c, saved_retry_ms);
     if (r == 0 && answer->members && scheduler_list_merge(known, answer->members, a, &merged))
-        (void) !members_save(dir, &merged, NULL);
+        (void) members_save(dir, &merged, NULL);
 }
 
 /* MAY_RENEW allows one renewal. With a clock that is far ahead, the new certificate would look

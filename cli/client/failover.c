@@ -42,10 +42,9 @@ static void set_failed(struct candidate *c, const struct err *why) {
     c->error = *why;
 }
 
-static void on_probe_response(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+static void on_probe_response(void *ctx, struct bus_stream *, const uint8_t *body, size_t len) {
     struct candidate *c = ctx;
     SCOPED_ARENA(a, RESPONSE_BYTES);
-    (void) s;
     const Orlop__MemberListAnswer *m =
         arena_unpack(&a, &orlop__member_list_answer__descriptor, body, len);
     c->health = LEADERLESS;
@@ -54,9 +53,8 @@ static void on_probe_response(void *ctx, struct bus_stream *s, const uint8_t *bo
 }
 
 /* Tenants and expired certificates may not list the schedulers: their real request has to find out. */
-static void on_probe_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+static void on_probe_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct candidate *c = ctx;
-    (void) s;
     c->probing = false;
     if (!err->code || err->code == -ECONNRESET) return; /* on_down follows, with the cause */
     c->health = err->code == -EAGAIN ? JOINING : UNDISCLOSED;
@@ -70,8 +68,7 @@ static void probe(void *ctx, struct bus_conn *conn) {
         c->probing = bus_request(conn, ORLOP__METHOD__MEMBER_LIST, NULL, 0, &ops, c, &s) == 0;
 }
 
-static void on_down(void *ctx, struct bus_conn *conn, const struct err *why) {
-    (void) conn;
+static void on_down(void *ctx, struct bus_conn *, const struct err *why) {
     if (why->code != -EAGAIN) set_failed(ctx, why); /* EAGAIN: the peer is busy; the bus redials */
 }
 

@@ -23,11 +23,9 @@ static void warn_about_node(const char *node, const char *problem, const char *r
     fprintf(stderr, "orlop: warning: %s\n", text);
 }
 
-static void on_programs_response(void *ctx, struct bus_stream *stream, const uint8_t *body,
-                                 size_t len) {
+static void on_programs_response(void *ctx, struct bus_stream *, const uint8_t *body, size_t len) {
     struct node_query *q = ctx;
     SCOPED_ARENA(a, PROGRAMS_RESPONSE_BYTES);
-    (void) stream;
     const Orlop__ProgramsResponse *r =
         arena_unpack(&a, &orlop__programs_response__descriptor, body, len);
     if (!r || q->responded) return;
@@ -46,8 +44,8 @@ static void on_programs_response(void *ctx, struct bus_stream *stream, const uin
                     "check the name, or put the lego project's own build into /usr/local/bin");
 }
 
-static void on_query_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
-    (void) stream, (void) err;
+static void on_query_closed(void *ctx, struct bus_stream *, const struct err *err) {
+    (void) err;
     ((struct node_query *) ctx)->stream = NULL;
 }
 

@@ -61,12 +61,10 @@ static int fail_unknown_topic(const char *name) {
 
 /* --- command help ----------------------------------------------------------------------------- */
 
-static void on_leaf_command(void *ctx, const struct usage *u, const struct opt *opts, int n) {
-    (void) ctx, (void) u, (void) opts, (void) n;
+static void on_leaf_command(void *, const struct usage *, const struct opt *, int) {
 }
 
-static void on_command_group(void *ctx, const struct cli_command *verbs) {
-    (void) verbs;
+static void on_command_group(void *ctx, const struct cli_command *) {
     *(bool *) ctx = true;
 }
 

@@ -188,7 +188,7 @@ void complete(struct cli *cli, int n, char **words, struct completions *ret) {
     w.reader = (struct cli_reader){complete_global_arguments, complete_subcommand, &w};
     if (n < 1) return;
     cli->reader = &w.reader;
-    (void) !args_parse_global(cli, 1, argv, &none);
+    (void) args_parse_global(cli, 1, argv, &none);
     cli->reader = NULL;
     strv_sort(&ret->list);
 }

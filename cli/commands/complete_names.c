@@ -22,7 +22,7 @@ static void add_compose_services_or_profiles(struct cli *cli, bool profiles, str
     struct compose_project *p = NULL;
     if (project_load(cli, &any, &p) == 0) {
         (void) !(profiles ? compose_profiles(p, ret) : compose_services(p, ret));
-        if (!profiles) (void) !compose_inactive(p, ret);
+        if (!profiles) (void) compose_inactive(p, ret);
     }
     compose_project_free(p);
 }

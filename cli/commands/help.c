@@ -45,8 +45,7 @@ const struct help_topic *help_topic(const char *name) {
     return NULL;
 }
 
-static void print_options(void *out, const struct usage *u, const struct opt *opts, int n) {
-    (void) u;
+static void print_options(void *out, const struct usage *, const struct opt *opts, int n) {
     args_print_options(out, opts, n);
 }
 
@@ -65,7 +64,7 @@ void help_print(struct cli *cli, FILE *out) {
         fprintf(out, "  %-10s %s\n", v->name, v->summary);
     }
     cli->reader = &(struct cli_reader){.verb = print_options, .ctx = out};
-    (void) !args_parse_global(cli, 1, argv, &none);
+    (void) args_parse_global(cli, 1, argv, &none);
     cli->reader = NULL;
     args_print_examples(out, help_examples);
     fputs("\nexit codes ('orlop help exit-codes' has the exceptions):\n", out);

@@ -206,7 +206,7 @@ int man_write(struct cli *cli, const char *dir) {
         return cli_fail(EXIT_FAILED, "%s: %s", dir, err_text(-errno));
     m.reader = (struct cli_reader){write_main_page, write_group_pages, &m};
     cli->reader = &m.reader;
-    (void) !args_parse_global(cli, 1, argv, &none);
+    (void) args_parse_global(cli, 1, argv, &none);
     m.reader.verb = write_command_page;
     write_pages(&m, cli_commands);
     cli->reader = NULL;

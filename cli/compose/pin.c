@@ -20,10 +20,9 @@ int compose_pin_image(struct compose_project *c, const char *service, const char
     return cf_guard(c, set_image, &p);
 }
 
-static void reduce_model_to_images(struct compose_project *c, void *arg) {
+static void reduce_model_to_images(struct compose_project *c, void *) {
     const struct cf_node *services = cf_get(c->model, "services");
     struct cf_node *kept = cf_new(c, CF_MAP, services), *model = cf_new(c, CF_MAP, c->model);
-    (void) arg;
     for (uint32_t i = 0; services && i < services->n; i++) {
         struct cf_node *image = cf_get(services->entries[i].value, "image");
         if (!image) continue;

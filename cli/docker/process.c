@@ -20,8 +20,7 @@ json_t *docker_format_process_time(uint64_t ms) {
     return need(json_sprintf("%02u:%02u:%02u", s / 3600, s / 60 % 60, s % 60));
 }
 
-static json_t *format_start_time(json_t *value, const struct field_of *of) {
-    (void) of;
+static json_t *format_start_time(json_t *value, const struct field_of *) {
     return docker_format_start_time(json_integer_value(value));
 }
 
@@ -32,13 +31,11 @@ static json_t *average_cpu_percent(json_t *value, const struct field_of *of) {
     return need(json_integer(life > 0 ? json_integer_value(value) * 100 / life : 0));
 }
 
-static json_t *cpu_time(json_t *value, const struct field_of *of) {
-    (void) of;
+static json_t *cpu_time(json_t *value, const struct field_of *) {
     return docker_format_process_time((uint64_t) json_integer_value(value));
 }
 
-static json_t *terminal(json_t *value, const struct field_of *of) {
-    (void) of;
+static json_t *terminal(json_t *value, const struct field_of *) {
     return need(json_string(json_string_length(value) ? json_string_value(value) : "?"));
 }
 

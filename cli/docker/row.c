@@ -110,10 +110,9 @@ static json_t *exit_code(json_t *value, const struct field_of *of) {
     return need(json_integer(lost ? DOCKER_EXIT_LOST : json_integer_value(value)));
 }
 
-static json_t *join_with_commas(json_t *value, const struct field_of *of) {
+static json_t *join_with_commas(json_t *value, const struct field_of *) {
     json_t *each, *text = need(json_string(""));
     size_t i;
-    (void) of;
     json_array_foreach(value, i, each) {
         json_t *more = need(
             json_sprintf("%s%s%s", json_string_value(text), i ? "," : "", json_string_value(each)));
@@ -123,14 +122,11 @@ static json_t *join_with_commas(json_t *value, const struct field_of *of) {
     return text;
 }
 
-static json_t *count(json_t *value, const struct field_of *of) {
-    (void) of;
+static json_t *count(json_t *value, const struct field_of *) {
     return need(json_sprintf("%d", (int) json_integer_value(value)));
 }
 
-static json_t *size(json_t *value, const struct field_of *of) {
-    (void) value;
-    (void) of;
+static json_t *size(json_t *, const struct field_of *) {
     return need(json_string("0B")); /* Docker computes it only for `ps -s` */
 }
 

@@ -209,7 +209,7 @@ static uint64_t force_update_count(const Orlop__Service *s) {
     uint64_t n = 0;
     for (size_t i = 0; i < s->n_annotations; i++)
         if (str_eq(s->annotations[i]->key, SWARM_FORCED))
-            (void) !str_to_u64(s->annotations[i]->value, INT64_MAX, &n);
+            (void) str_to_u64(s->annotations[i]->value, INT64_MAX, &n);
     return n;
 }
 

@@ -234,7 +234,7 @@ static int join(struct cli *cli, struct join *j, const char *to) {
     if (!r) r = save_join_credentials(j, &a);
     if (!r) {
         const struct probe_result unknown = {.state = PROBES_UNKNOWN};
-        (void) !probe_result_save(&cli->paths, &unknown); /* clears a stale result */
+        (void) probe_result_save(&cli->paths, &unknown); /* clears a stale result */
         r = runs ? anchor_restart_daemons(&cli->paths, RESTART_S) : start_daemons(cli);
         if (!r) r = join_check(cli, a.answer);
         if (r && a.answer->members) print_reachability_hint(a.answer->members);

@@ -109,9 +109,8 @@ static void on_stdin(void *ctx, const char *data, ssize_t n) {
     send_pending_input(x);
 }
 
-static void on_winch(uv_signal_t *s, int signum) {
+static void on_winch(uv_signal_t *s, int) {
     struct run *x = s->data;
-    (void) signum;
     x->pending_window = true;
     send_pending_input(x);
 }
@@ -186,14 +185,12 @@ static void on_drained(void *ctx) {
     }
 }
 
-static void on_writable(void *ctx, struct bus_stream *s) {
-    (void) s;
+static void on_writable(void *ctx, struct bus_stream *) {
     send_pending_input(ctx);
 }
 
-static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+static void on_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct run *x = ctx;
-    (void) s;
     x->stream = NULL;
     x->err = *err;
     inlet_off(&x->in);

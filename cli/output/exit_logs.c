@@ -26,9 +26,8 @@ static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t
     if (buf_add(&k->all, body, len) < 0) bus_cancel(s);
 }
 
-static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+static void on_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct ask *k = ctx;
-    (void) s;
     (void) err;
     k->over = true;
 }

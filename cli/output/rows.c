@@ -292,42 +292,36 @@ static json_t *text(const char *s) {
     return need(json_string(s));
 }
 
-json_t *rows_age(json_t *value, const struct field_of *of) {
+json_t *rows_age(json_t *value, const struct field_of *) {
     char age[RENDER_AGE_MAX];
-    (void) of;
     return text(render_age(json_integer_value(value), age));
 }
 
-json_t *rows_time(json_t *value, const struct field_of *of) {
+json_t *rows_time(json_t *value, const struct field_of *) {
     const int64_t at = json_integer_value(value) / 1000;
     char s[TIMESTAMP_MAX];
-    (void) of;
     return text(at ? timestamp_local(at, "%Y-%m-%d %H:%M:%S %z %Z", s) : "");
 }
 
-json_t *rows_bytes(json_t *value, const struct field_of *of) {
+json_t *rows_bytes(json_t *value, const struct field_of *) {
     char size[RENDER_BYTES_MAX];
-    (void) of;
     return text(render_bytes((uint64_t) json_integer_value(value), size));
 }
 
-json_t *rows_format_yes_no(json_t *value, const struct field_of *of) {
-    (void) of;
+json_t *rows_format_yes_no(json_t *value, const struct field_of *) {
     return text(json_is_true(value) ? "yes" : "no");
 }
 
-json_t *rows_format_first_item(json_t *value, const struct field_of *of) {
+json_t *rows_format_first_item(json_t *value, const struct field_of *) {
     const char *first = json_string_value(json_array_get(value, 0));
-    (void) of;
     return need(
         json_sprintf("%s%s", first ? first : "", json_array_size(value) > 1 ? ", ..." : ""));
 }
 
-json_t *rows_format_key_value_pairs(json_t *value, const struct field_of *of) {
+json_t *rows_format_key_value_pairs(json_t *value, const struct field_of *) {
     const char *key, *between = "";
     json_t *each;
     struct buf b;
-    (void) of;
     buf_init(&b, SHOWN_MAX);
     json_object_foreach(value, key, each) {
         buf_printf(&b, "%s%s=%s", between, key, json_string_value(each));
@@ -338,10 +332,9 @@ json_t *rows_format_key_value_pairs(json_t *value, const struct field_of *of) {
     return all;
 }
 
-json_t *rows_labels_to_object(json_t *value, const struct field_of *of) {
+json_t *rows_labels_to_object(json_t *value, const struct field_of *) {
     json_t *object = need(json_object()), *each;
     size_t i;
-    (void) of;
     json_array_foreach(value, i, each)
         ensure(json_object_set(object, json_string_value(json_object_get(each, "key")),
                                json_object_get(each, "value")) == 0);
@@ -355,11 +348,10 @@ json_t *rows_labels_to_string(json_t *value, const struct field_of *of) {
     return all;
 }
 
-json_t *rows_operated_apps(json_t *value, const struct field_of *of) {
+json_t *rows_operated_apps(json_t *, const struct field_of *of) {
     const json_t *apps = json_object_get(of->row, "apps");
     const char *app = json_string_value(json_object_get(of->row, "deploy_app"));
     struct buf b;
-    (void) value;
     buf_init(&b, 1 << 20);
     buf_puts(&b, app ? app : "");
     for (size_t i = 0; i < json_array_size(apps); i++)

@@ -8,7 +8,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 
-#define must_use __attribute__((warn_unused_result))
+#define must_use [[nodiscard]]
 #define printf_like(fmt, args) __attribute__((format(printf, fmt, args)))
 
 enum { ERR_TEXT_MAX = 240 };

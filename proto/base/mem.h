@@ -4,6 +4,7 @@
 #ifndef ORLOP_PROTO_BASE_MEM_H
 #define ORLOP_PROTO_BASE_MEM_H
 
+#include <stdcountof.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -45,6 +46,6 @@ static inline void mem__auto_free(void *p) {
 
 #define container_of(ptr, type, member)                                                            \
     ((type *) (void *) ((char *) (uintptr_t) (ptr) -offsetof(type, member)))
-#define array_len(a) (sizeof(a) / sizeof((a)[0]))
+#define array_len(a) countof(a) /* refuses a pointer */
 
 #endif

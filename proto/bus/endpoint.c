@@ -133,8 +133,7 @@ static void on_received(void *owner) {
     handshake_continue(h);
 }
 
-static void on_sent(void *owner) {
-    (void) owner;
+static void on_sent(void *) {
 }
 
 static void on_handshake_error(void *owner, int code, const char *text) {

@@ -134,11 +134,9 @@ static int start_worker(struct http_worker *d, struct err *err) {
     return r < 0 ? err_set(err, r, "cannot watch orlop-http") : 0;
 }
 
-static void on_client(uv_poll_t *h, int status, int events) {
+static void on_client(uv_poll_t *h, int, int) {
     struct http_worker *d = h->data;
     struct err err = {0};
-    (void) status;
-    (void) events;
     (void) uv_poll_stop(h);
     if (start_worker(d, &err) == 0) return;
     log_warn("docker.worker", "of=%s err=\"%s\" next=\"retry for the next client\"", d->path,

@@ -112,10 +112,9 @@ static bool needs_renewal(const struct renewal *r, const Orlop__RenewAnswer *m) 
            !has_same_cas(r, m->cas);
 }
 
-static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+static void on_data(void *ctx, struct bus_stream *, const uint8_t *body, size_t len) {
     struct renewal *r = ctx;
     SCOPED_ARENA(a, ANSWER_BUDGET);
-    (void) s;
     const Orlop__RenewAnswer *m = arena_unpack(&a, &orlop__renew_answer__descriptor, body, len);
     if (m && r->step == WANT && *m->cert)
         install_certificate(r, m);
@@ -127,9 +126,8 @@ static uint64_t random_delay_ms(void) {
     return RETRY_MS + os_random_nonblocking() % RENEWAL_ASK_MS;
 }
 
-static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+static void on_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct renewal *r = ctx;
-    (void) s;
     r->out = NULL;
     if (r->closing) {
         free_if_done(r);

@@ -86,16 +86,14 @@ static int bio_write(BIO *b, const char *p, int n) {
     return n;
 }
 
-static long bio_ctrl(BIO *b, int cmd, long arg, void *p) {
-    (void) b, (void) arg, (void) p;
+static long bio_ctrl(BIO *, int cmd, long, void *) {
     return cmd == BIO_CTRL_FLUSH;
 }
 
 static BIO_METHOD *bio_method;
 static int pin_index = -1; /* SSL_CTX ex_data index of the pinned CA digest */
 
-static void free_pin(void *ctx, void *pin, CRYPTO_EX_DATA *data, int index, long arg, void *p) {
-    (void) ctx, (void) data, (void) index, (void) arg, (void) p;
+static void free_pin(void *, void *pin, CRYPTO_EX_DATA *, int, long, void *) {
     mem_free(pin);
 }
 
@@ -123,10 +121,8 @@ static bool is_chain_cheap_to_decode(const uint8_t *body, size_t len) {
 /* OpenSSL decodes every key in a chain before verifying it, and a crafted chain takes seconds. This
  * is the only callback before decoding, and it cannot return an error. It overwrites the message
  * instead, so that the handshake fails immediately. */
-static void on_message(int sent, int version, int type, const void *message, size_t len, SSL *ssl,
-                       void *arg) {
+static void on_message(int sent, int, int type, const void *message, size_t len, SSL *, void *) {
     uint8_t *m = (uint8_t *) (uintptr_t) message;
-    (void) version, (void) ssl, (void) arg;
     if (sent || type != SSL3_RT_HANDSHAKE || len <= SSL3_HM_HEADER_LENGTH) return;
     uint8_t *body = m + SSL3_HM_HEADER_LENGTH;
     len -= SSL3_HM_HEADER_LENGTH;
@@ -171,8 +167,7 @@ static X509 *find_pinned_ca(STACK_OF(X509) * sent, const uint8_t *pin) {
 
 /* Replaces the default verification: the pinned CA must be in the chain that the scheduler sends.
  * Dates are ignored; clock skew is reported later, when both clocks are known. */
-static int check_pinned(X509_STORE_CTX *ctx, void *arg) {
-    (void) arg;
+static int check_pinned(X509_STORE_CTX *ctx, void *) {
     const SSL *ssl = X509_STORE_CTX_get_ex_data(ctx, SSL_get_ex_data_X509_STORE_CTX_idx());
     const uint8_t *pin = SSL_CTX_get_ex_data(SSL_get_SSL_CTX(ssl), pin_index);
     X509 *ca = find_pinned_ca(X509_STORE_CTX_get0_untrusted(ctx), pin);

@@ -121,9 +121,8 @@ static int relay_both_directions(struct tls_pipe *p) {
     return r < 0 ? r : sent;
 }
 
-static void on_ready(uv_poll_t *h, int status, int events) {
+static void on_ready(uv_poll_t *h, int status, int) {
     struct tls_pipe *p = h->data;
-    (void) events;
     bool broken = status < 0 && h == &p->outer.poll;
     if (broken || relay_both_directions(p) < 0 || (p->inner.ended && !bytes_left(&p->tls->out))) {
         p->ops->over(p->ctx);

@@ -90,10 +90,9 @@ void tunnel_abort(struct tunnel *t) {
 /* --- from the socket -------------------------------------------------------------------------- */
 
 /* Checks for space before every read, because other streams share the connection's queue. */
-static void on_alloc(uv_handle_t *h, size_t wanted, uv_buf_t *ret) {
+static void on_alloc(uv_handle_t *h, size_t, uv_buf_t *ret) {
     static char piece[TUNNEL_PIECE]; /* [loop]: each piece is sent before the next is read */
     struct tunnel *t = h->data;
-    (void) wanted;
     *ret = uv_buf_init(piece, bus_may_send(t->stream, TUNNEL_MESSAGE) ? sizeof piece : 0);
 }
 
@@ -215,21 +214,18 @@ static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t
 }
 
 /* The peer normally ends the stream after EOF in both directions. An earlier end is a reset. */
-static void on_end(void *ctx, struct bus_stream *s) {
+static void on_end(void *ctx, struct bus_stream *) {
     struct tunnel *t = ctx;
-    (void) s;
     if (!t->heard_eof || !t->told_eof) handle_peer_reset(t);
     resume_io_or_close(t);
 }
 
-static void on_writable(void *ctx, struct bus_stream *s) {
-    (void) s;
+static void on_writable(void *ctx, struct bus_stream *) {
     resume_io_or_close(ctx);
 }
 
-static void on_stream_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+static void on_stream_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct tunnel *t = ctx;
-    (void) s;
     t->stream = NULL;
     t->err = *err;
     close_socket(t, true); /* already closed, unless the stream failed */

@@ -28,8 +28,7 @@ static int openssl_error(struct err *err, const char *what) {
 /* --- PEM ------------------------------------------------------------------------------------- */
 
 /* Prevents a password prompt. Orlop's keys are not encrypted. */
-static int no_password(char *buf, int size, int rwflag, void *arg) {
-    (void) buf, (void) size, (void) rwflag, (void) arg;
+static int no_password(char *, int, int, void *) {
     return -1;
 }
 

@@ -20,9 +20,7 @@ openssl__auto(site_free_bio, BIO, BIO_free);
 #define auto_bio __attribute__((cleanup(site_free_bio)))
 
 /* Prevents OpenSSL's passphrase prompt. */
-static int no_passphrase(char *buf, int size, int writing, void *ctx) {
-    (void) writing;
-    (void) ctx;
+static int no_passphrase(char *buf, int size, int, void *) {
     if (size > 0) *buf = 0;
     return -1;
 }

@@ -25,10 +25,8 @@ void helper_unwatch(struct helper_watch *w) {
     fd_close(&w->pidfd);
 }
 
-static void on_exited(uv_poll_t *h, int status, int events) {
+static void on_exited(uv_poll_t *h, int, int) {
     struct helper_watch *w = h->data;
-    (void) status;
-    (void) events;
     int wait_status = program_wait(w->pid);
     helper_unwatch(w);
     if (w->fn) w->fn(w->ctx, wait_status);

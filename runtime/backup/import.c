@@ -295,6 +295,6 @@ int backup_import_tree(const struct snapdir *store, const struct backup_import *
     if (r == 0) r = verify_files(&t, err);
     if (r == 0 && what->mode != IMPORT_TEST) r = store_tree(&t, name, err);
     tree_import_fini(&t);
-    (void) !fd_remove_tree(store->work, name); /* a later sweep retries */
+    (void) fd_remove_tree(store->work, name); /* a later sweep retries */
     return r;
 }

@@ -58,16 +58,16 @@ bool confine_builder_has_run_out_of_memory(const char *parent, const char *name)
 }
 
 void confine_builder_kill(const char *parent, const char *name) {
-    (void) !cgroup_kill(parent, name, NULL); /* callers repeat it, or fail at the next step */
+    (void) cgroup_kill(parent, name, NULL); /* callers repeat it, or fail at the next step */
 }
 
 void confine_builder_remove_cgroup(const char *parent, const char *name) {
-    (void) !cgroup_remove(parent, name, NULL); /* the next build, or the agent, retries */
+    (void) cgroup_remove(parent, name, NULL); /* the next build, or the agent, retries */
 }
 
 void confine_builder_remove_all(const char *parent) {
     auto_strv struct strv names = {0};
-    (void) !cgroup_list(parent, &names); /* the removal of the parent reports what is left */
+    (void) cgroup_list(parent, &names); /* the removal of the parent reports what is left */
     for (size_t i = 0; i < names.n; i++) {
         if (!str_starts(names.v[i], CONFINE_BUILDER_CGROUP_PREFIX)) continue;
         confine_builder_kill(parent, names.v[i]);

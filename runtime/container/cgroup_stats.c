@@ -164,9 +164,9 @@ static uint64_t read_file_cache_bytes(int dir, bool v1) {
 static bool has_reached_v1_limit(int dir) {
     enum { CHARGE_BATCH_BYTES = 4 << 20 }; /* a refused charge may be this large */
     uint64_t failures = 0, peak = 0, limit = UINT64_MAX;
-    (void) !cgroup__read_u64(dir, "memory.failcnt", &failures);
-    (void) !cgroup__read_u64(dir, "memory.max_usage_in_bytes", &peak);
-    (void) !cgroup__read_u64(dir, "memory.limit_in_bytes", &limit);
+    (void) cgroup__read_u64(dir, "memory.failcnt", &failures);
+    (void) cgroup__read_u64(dir, "memory.max_usage_in_bytes", &peak);
+    (void) cgroup__read_u64(dir, "memory.limit_in_bytes", &limit);
     return failures > 0 || peak + CHARGE_BATCH_BYTES >= limit;
 }
 

@@ -134,6 +134,6 @@ int criu_save(const struct criu_save *s, struct err *err) {
     if (r == 0) r = dump(s, &externals, err);
     strv_fini(&externals);
     /* An agent that cancelled has thawed the cgroup, but CRIU may have frozen it again. */
-    if (poll(&agent, 1, 0) == 1) (void) !cgroup_freeze(s->cgroup_parent, s->cgroup, false, NULL);
+    if (poll(&agent, 1, 0) == 1) (void) cgroup_freeze(s->cgroup_parent, s->cgroup, false, NULL);
     return r;
 }

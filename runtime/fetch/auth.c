@@ -74,9 +74,8 @@ int auth_parse_token_response(const char *text, size_t n, char **ret, struct err
     return *ret ? 0 : err_set(err, -ENOMEM, "token");
 }
 
-static int append_token_response(void *ctx, const struct fetch_response *a, const char *data,
+static int append_token_response(void *ctx, const struct fetch_response *, const char *data,
                                  size_t n, struct err *err) {
-    (void) a;
     if (buf_add(ctx, data, n) == 0) return 0;
     return err_say(err, -EBADMSG, "the token server's response is too large");
 }

@@ -77,8 +77,7 @@ static void report_progress(struct load *l) {
 
 /* A cache may fetch a whole layer before it sends the first byte. Progress reports keep the agent
  * from timing out meanwhile. */
-static void on_transfer_progress(void *ctx, uint64_t sent) {
-    (void) sent;
+static void on_transfer_progress(void *ctx, uint64_t) {
     report_progress(ctx);
 }
 

@@ -23,10 +23,9 @@ static bool chain_is_cheap_to_verify(const uint8_t *body, size_t len, bool tls13
 }
 
 /* This callback cannot reject a message, so it corrupts it, as in proto/bus/tls.c. */
-static void reject_expensive_chain(int sent, int version, int type, const void *message, size_t len,
+static void reject_expensive_chain(int sent, int, int type, const void *message, size_t len,
                                    SSL *ssl, void *why) {
     uint8_t *m = (uint8_t *) (uintptr_t) message;
-    (void) version;
     if (sent || type != SSL3_RT_HANDSHAKE || len <= SSL3_HM_HEADER_LENGTH ||
         m[0] != SSL3_MT_CERTIFICATE)
         return;

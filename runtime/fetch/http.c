@@ -158,9 +158,8 @@ static void record_remote_registry(struct http *h) {
     if (is_known) freeaddrinfo(a);
 }
 
-static curl_socket_t on_socket(void *ctx, curlsocktype purpose, struct curl_sockaddr *a) {
+static curl_socket_t on_socket(void *ctx, curlsocktype, struct curl_sockaddr *a) {
     struct http *h = ctx;
-    (void) purpose;
     h->barred = !h->proxied && is_forbidden_address(h, &a->addr, a->addrlen);
     if (h->barred) return CURL_SOCKET_BAD;
     return socket(a->family, a->socktype | SOCK_CLOEXEC, a->protocol);
@@ -300,13 +299,10 @@ static void set_timeouts(struct http *h) {
 
 /* Runs about once a second. After the request is sent, the longer timeout applies until the first
  * response byte: a registry may need minutes to copy a layer, or a cache to fetch it. */
-static int on_progress(void *ctx, curl_off_t all_down, curl_off_t down, curl_off_t all_up,
-                       curl_off_t up) {
+static int on_progress(void *ctx, curl_off_t, curl_off_t down, curl_off_t, curl_off_t up) {
     struct http *h = ctx;
     const struct fetch_retry *p = &h->o->patience;
     int64_t now = clock_mono_ms(), since = now - h->moved_ms;
-    (void) all_down;
-    (void) all_up;
     if (h->call->sent) h->call->sent(h->call->ctx, h->given); /* keeps the agent from timing out */
     if ((down + up - h->moved) * 1000 > FETCH_SLOWEST * since) {
         h->moved = down + up;

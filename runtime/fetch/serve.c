@@ -30,7 +30,7 @@ struct job {
 
 /* Ignores errors: if the agent has disconnected, the reply is not needed. */
 static void send_reply(const struct server *s, const struct fetch_reply *a) {
-    (void) !helper_send(s->control, a, sizeof *a, -1);
+    (void) helper_send(s->control, a, sizeof *a, -1);
 }
 
 static void send_failure(const struct server *s, const char *hex, int code, const struct err *err) {

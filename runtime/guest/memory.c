@@ -13,11 +13,11 @@
 static const char trigger[] = "full 5000000 10000000";
 
 [[noreturn]] static void kill_on_pressure(int pressure) {
-    (void) !fd_write_file(AT_FDCWD, "/proc/self/oom_score_adj", "-1000"); /* protect this watcher */
+    (void) fd_write_file(AT_FDCWD, "/proc/self/oom_score_adj", "-1000"); /* protect this watcher */
     for (;;) {
         struct pollfd p = {.fd = pressure, .events = POLLPRI};
         if (poll(&p, 1, -1) == 1 && p.revents & POLLPRI)
-            (void) !fd_write_file(AT_FDCWD, "/proc/sysrq-trigger", "f"); /* invoke the OOM killer */
+            (void) fd_write_file(AT_FDCWD, "/proc/sysrq-trigger", "f"); /* invoke the OOM killer */
     }
 }
 

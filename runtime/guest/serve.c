@@ -249,7 +249,7 @@ static int report_exit(struct guest *g, struct run *r) {
     struct cgroup_usage u = {0};
     if (r->number == 0) {
         g->over = true;
-        (void) !cgroup_read_usage(g->workload.cgroup_parent, g->workload.cgroup, &u);
+        (void) cgroup_read_usage(g->workload.cgroup_parent, g->workload.cgroup, &u);
         g->ops->ended();
     }
     return run_send_ended(r, &g->line, u.oom_kills > 0);

@@ -113,9 +113,8 @@ static void remove_matching_partials(struct image_store *s,
     pthread_mutex_unlock(&s->mutex);
 }
 
-static bool is_expired(void *ctx, int dir, const char *name) {
+static bool is_expired(void *, int dir, const char *name) {
     struct stat st;
-    (void) ctx;
     return fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
            clock_unix_ms() / 1000 - st.st_mtime > (int64_t) IMAGE_PARTS_DAYS * DAY_S;
 }

@@ -472,7 +472,7 @@ int image_quota_charge(struct image_store *s, const struct image_quota *share,
 }
 
 void image__quota_try_charge(struct image_store *s, const struct image_quota *share, char *digest) {
-    (void) !image_quota_charge(s, share, &(struct strv){.v = &digest, .n = 1}, false, NULL);
+    (void) image_quota_charge(s, share, &(struct strv){.v = &digest, .n = 1}, false, NULL);
 }
 
 int image_quota_restore_tenant_use(struct image_store *s, const char *tenant, const char *digest,

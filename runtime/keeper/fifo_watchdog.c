@@ -85,8 +85,7 @@ static void unblock_until_section_ends(uint64_t section) {
     }
 }
 
-[[noreturn]] static void *watchdog_thread(void *unused) {
-    (void) unused;
+[[noreturn]] static void *watchdog_thread(void *) {
     for (uint64_t section = 0;;) {
         section = wait_for_section_after(section);
         unblock_until_section_ends(section);

@@ -18,8 +18,7 @@ static void schedule_reap(struct keeper *k) {
     loop_events(&k->loop, &k->children, 0);
 }
 
-static void on_child(struct loop_source *s, uint32_t events) {
-    (void) events;
+static void on_child(struct loop_source *s, uint32_t) {
     struct signalfd_siginfo info;
     (void) !read(s->fd, &info, sizeof info);
     schedule_reap(container_of(s, struct keeper, children));

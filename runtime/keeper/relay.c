@@ -99,8 +99,7 @@ static int count_or_discard_unread_input(bool discard) {
     return n;
 }
 
-[[noreturn]] static void discard_input_and_exit(int signal) {
-    (void) signal;
+[[noreturn]] static void discard_input_and_exit(int) {
     (void) count_or_discard_unread_input(true);
     _exit(0);
 }

@@ -91,7 +91,7 @@ static bool count_and_check_over_quota(const void *arg, const struct conntrack_e
     if (!most) return false;
     uintptr_t seen = (uintptr_t) map_get(t->seen, bucket);
     if (seen >= most) return true;
-    (void) !map_set(t->seen, bucket, (void *) (seen + 1)); /* not counted if out of memory */
+    (void) map_set(t->seen, bucket, (void *) (seen + 1)); /* not counted if out of memory */
     return false;
 }
 

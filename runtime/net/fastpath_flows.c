@@ -108,10 +108,9 @@ static uint32_t timeout_ticks(uint32_t bits) {
     }
 }
 
-static bool is_expired(const void *arg, const struct fastpath_tuple *t,
+static bool is_expired(const void *arg, const struct fastpath_tuple *,
                        const struct fastpath_flow *f) {
     const uint32_t *now = arg;
-    (void) t;
     return (int32_t) (*now - f->seen) > (int32_t) timeout_ticks(f->bits);
 }
 

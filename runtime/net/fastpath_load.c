@@ -58,11 +58,7 @@ int fastpath__open_flow_map(uint32_t program) {
     return -1;
 }
 
-static int discard_libbpf_log(enum libbpf_print_level level, const char *format,
-                              va_list arguments) {
-    (void) level;
-    (void) format;
-    (void) arguments;
+static int discard_libbpf_log(enum libbpf_print_level, const char *, va_list) {
     return 0;
 }
 

@@ -38,5 +38,5 @@ void hang_up(int *netlink, int fd) {
     attach_batch_add(&b, "delete a conntrack entry",
                      NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_DELETE, 0, &head, sizeof head);
     add_udp_conntrack_tuple(&b, &own, &peer);
-    (void) !attach_batch_run(&b, *netlink, NULL); /* the entry may not exist */
+    (void) attach_batch_run(&b, *netlink, NULL); /* the entry may not exist */
 }

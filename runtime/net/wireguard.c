@@ -301,7 +301,7 @@ int wireguard_remove(struct netlink *rt) {
     alignas(struct nlmsghdr) char buf[256];
     uint32_t link = ifname_index(WIREGUARD_DEVICE);
     if (!link) return 0;
-    (void) !netlink_talk(rt, build_ipv6_rule(buf, RTM_DELRULE, 0)); /* the rule may not exist */
+    (void) netlink_talk(rt, build_ipv6_rule(buf, RTM_DELRULE, 0)); /* the rule may not exist */
     return link_delete(rt, link);
 }
 

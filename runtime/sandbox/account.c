@@ -145,7 +145,7 @@ int account_exec(const struct account *a, const char *directory, char **argv, ch
     sigemptyset(&none);
     (void) signal(SIGPIPE, SIG_DFL);
     (void) sigprocmask(SIG_SETMASK, &none, NULL);
-    (void) !fd_write_file(AT_FDCWD, "/proc/self/oom_score_adj", "0");
+    (void) fd_write_file(AT_FDCWD, "/proc/self/oom_score_adj", "0");
     if (chdir(directory) < 0 || setgroups(a->id.n_groups, a->id.groups) < 0 ||
         setgid(a->id.gid) < 0 || setuid(a->id.uid) < 0)
         return -errno;

@@ -125,8 +125,7 @@ static pid_t run_start_command(void) {
 static void record_end_of_start_command(int wait_status) {
     char text[SPAWN_STATUS_MAX];
     (void) spawn_describe_status(wait_status, text);
-    if (wait_status)
-        (void) !fd_replace_file(AT_FDCWD, START_FAILURE_FILE, text, strlen(text), 0644);
+    if (wait_status) (void) fd_replace_file(AT_FDCWD, START_FAILURE_FILE, text, strlen(text), 0644);
 }
 
 /* Reaps orphans, and replaces the server if a user kills it. */
@@ -141,7 +140,7 @@ static int run_init(void) {
     sigaddset(&signals, SIGCHLD);
     sigaddset(&signals, SIGTERM);
     (void) sigprocmask(SIG_BLOCK, &signals, NULL);
-    (void) !fd_write_file(AT_FDCWD, "/proc/self/oom_score_adj", "-1000"); /* commands reset it */
+    (void) fd_write_file(AT_FDCWD, "/proc/self/oom_score_adj", "-1000"); /* commands reset it */
     pid_t start = run_start_command();
     do {
         int status;

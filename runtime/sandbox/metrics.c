@@ -71,8 +71,7 @@ static void take_sample(struct cpu_ticks before, struct cpu_ticks now) {
     pthread_mutex_unlock(&lock);
 }
 
-void *metrics_sample_forever(void *unused) {
-    (void) unused;
+void *metrics_sample_forever(void *) {
     struct cpu_ticks before = read_cpu_ticks();
     for (int ms = FIRST_SAMPLE_MS;; ms = SAMPLE_MS) {
         (void) poll(NULL, 0, ms);

@@ -65,7 +65,7 @@ int snapstore_send_live(const struct snapstore *index, const struct snapstore_li
                         struct snapstore_tree *ret, struct err *err) {
     int r = send_live_chunks(*index, what, ret, err);
     if (r == 0) r = send_live_trees(index, &what->pipe, ret, what->n_sources, err);
-    if (r < 0) (void) !fd_remove_tree(AT_FDCWD, index->path); /* a stale index is detected later */
+    if (r < 0) (void) fd_remove_tree(AT_FDCWD, index->path); /* a stale index is detected later */
     return r;
 }
 

@@ -153,7 +153,7 @@ int patch_open(const struct snapdir *s, const struct snapstore_restore *what, st
                         .lock = PTHREAD_MUTEX_INITIALIZER};
     base_tree_init(&p->base, s);
     /* The patch may not need the base. */
-    if (what->base) (void) !tree_file_open(&p->base.file, s, what->base, NULL);
+    if (what->base) (void) tree_file_open(&p->base.file, s, what->base, NULL);
 
     const int r = p->fd >= 0 ? index_records(p) : 0;
     if (r < 0) {

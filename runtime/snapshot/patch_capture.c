@@ -136,7 +136,7 @@ int patch_capture_begin(const struct snapdir *s, const struct snapstore_id *base
                                 .writer.draft = SNAPDIR_NO_DRAFT,
                                 .added.store = s};
     base_tree_init(&p->base, s);
-    (void) !tree_file_open(&p->base.file, s, base, NULL);
+    (void) tree_file_open(&p->base.file, s, base, NULL);
 
     int r = p->series < 0 ? p->series : derive_keys(p);
     r = r < 0 ? capture_error(err, r) : patch_writer_begin(&p->writer, s, err);

@@ -27,10 +27,8 @@ struct marking {
     bool lacks_chunks;
 };
 
-static int mark_chunk_used(void *ctx, uint32_t entry, const struct listing_chunk *chunk,
-                           uint32_t len) {
+static int mark_chunk_used(void *ctx, uint32_t, const struct listing_chunk *chunk, uint32_t len) {
     struct marking *m = ctx;
-    (void) entry;
     const uint32_t number = chunks_find(m->chunks, &chunk->id, len);
     if (number == CHUNK_NONE)
         m->lacks_chunks = true;

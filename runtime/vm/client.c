@@ -41,7 +41,7 @@ static void pass_signal(int socket, int signals) {
     struct exec_packet p = {.kind = EXEC_SIGNAL, .value = {s.ssi_signo}};
     if (s.ssi_signo == SIGWINCH && ioctl(0, TIOCGWINSZ, &w) == 0)
         p = (struct exec_packet){.kind = EXEC_RESIZE, .value = {w.ws_row, w.ws_col}};
-    (void) !packet_send(socket, &p, sizeof p, NULL, 0); /* fails only if the VM is exiting */
+    (void) packet_send(socket, &p, sizeof p, NULL, 0); /* fails only if the VM is exiting */
 }
 
 static int wait_for_exec_process_exit(int socket, int signals) {

@@ -178,7 +178,7 @@ static int service_exec(struct execs *e, struct link *l, struct exec *x, struct 
     }
     if (r < 0 || !x->over || !relay_done(&x->relay)) return r;
     /* The client may be gone. */
-    (void) !packet_send(x->client, &x->answer, sizeof x->answer, NULL, 0);
+    (void) packet_send(x->client, &x->answer, sizeof x->answer, NULL, 0);
     return 1;
 }
 
@@ -226,6 +226,6 @@ int execs_handle_guest_message(struct execs *e, const Orlop__GuestUp *m, struct 
         set_result(x, EXEC_FAILED, m->failed->error, m->failed->text);
     else if (m->what_case == ORLOP__GUEST_UP__WHAT_STARTED &&
              x->is_port) /* the client may be gone */
-        (void) !packet_send(x->client, &connected, sizeof connected, NULL, 0);
+        (void) packet_send(x->client, &connected, sizeof connected, NULL, 0);
     return r < 0 ? err_set(err, r, "output of an exec") : 0;
 }

@@ -149,7 +149,7 @@ void vm_load_kvm_module(void) {
                           intel ? (char[]){"kvm_intel"} : (char[]){"kvm_amd"}, NULL};
     char output[256];
     /* vm_check_kvm_works() reports the result. */
-    (void) !program_run(argv[0], argv, "", TIMEOUT_MS, output, sizeof output);
+    (void) program_run(argv[0], argv, "", TIMEOUT_MS, output, sizeof output);
 }
 
 #else

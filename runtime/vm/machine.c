@@ -351,7 +351,7 @@ static struct saved_machine checkpoint_context_of(struct machine *m) {
 static void send_save_response(int saver, int code, const struct err *why) {
     struct vm_save_response a = {.failed = code < 0};
     if (code < 0) snprintf(a.why, sizeof a.why, "%s", *why->text ? why->text : err_text(code));
-    (void) !packet_send(saver, &a, sizeof a, NULL, 0); /* the saver may be gone */
+    (void) packet_send(saver, &a, sizeof a, NULL, 0); /* the saver may be gone */
 }
 
 /* Freezes the workload and drains the channel, because a partial frame in the snapshot could never
@@ -650,7 +650,7 @@ int machine_run(const struct vmm_ops *vmm, const Orlop__VmOrder *order, const ch
                          .report = ORLOP__VM_REPORT__INIT};
     m.signals = open_signals();
     if (m.signals < 0) err_set(&err, -errno, "cannot receive signals");
-    if (!err.code) (void) !execs_init(&m.execs, socket, &err);
+    if (!err.code) (void) execs_init(&m.execs, socket, &err);
     if (!err.code) m.saves = packet_listen(save_socket, &err);
     set_terminal_raw(order);
     relay_init(&m.workload, 0, 0, 1, 2);

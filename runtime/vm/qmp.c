@@ -21,7 +21,7 @@ static int handle_greeting(struct vmm_monitor *m, const json_t *qmp, struct err 
     snprintf(m->version, sizeof m->version, "%d.%d", (int) major,
              (int) json_integer_value(json_object_get(qemu, "minor")));
     /* The next read detects a closed socket. */
-    (void) !fd_write_all(m->fd, answer, sizeof answer - 1);
+    (void) fd_write_all(m->fd, answer, sizeof answer - 1);
     return 0;
 }
 

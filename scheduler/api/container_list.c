@@ -175,9 +175,8 @@ static void on_writable(void *ctx, struct bus_stream *stream) {
     if (r < 0 && r != -EAGAIN) bus_fail(stream, r, "the list of containers cannot be sent");
 }
 
-static void on_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void on_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct listing *l = ctx;
-    (void) stream;
     (void) err;
     l->sched->listings--;
     buf_fini(&l->ids);

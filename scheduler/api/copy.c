@@ -116,8 +116,7 @@ static void on_end(void *ctx, struct bus_stream *s) { /* the relay forwards the 
     (void) s;
 }
 
-static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
-    (void) s;
+static void on_closed(void *ctx, struct bus_stream *, const struct err *err) {
     (void) err;
     release_request(ctx);
 }
@@ -137,9 +136,8 @@ static int choose_node(const struct state *s, const struct task *t, const struct
     return place_pick(&p, ret, why);
 }
 
-static void on_placed(void *ctx, int status, uint64_t idx) {
+static void on_placed(void *ctx, int status, uint64_t) {
     struct held *h = ctx;
-    (void) idx;
     h->proposed = false;
     if (!h->stream)
         free_if_finished(h);

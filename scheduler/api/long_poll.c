@@ -24,9 +24,9 @@ static void on_timer(void *ctx) {
     fairness_run_waiter(p->sched, &p->waiter);
 }
 
-static void on_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void on_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct long_poll *p = ctx;
-    (void) stream, (void) err;
+    (void) err;
     sched_drop_waiter(&p->waiter);
     watch_limit_release(&p->slot);
     timer_stop(&p->timer);

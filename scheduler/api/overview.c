@@ -301,10 +301,10 @@ static void free_overview(void *ctx) {
     mem_free(o);
 }
 
-static void reader_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void reader_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct overview_reader *r = ctx;
     struct overview *o = r->of;
-    (void) stream, (void) err;
+    (void) err;
     watch_limit_release(&r->place);
     list_del(&r->link);
     mem_free(r);

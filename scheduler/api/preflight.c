@@ -41,8 +41,8 @@ static void preflight_free(struct preflight *p) {
     mem_free(p);
 }
 
-static void on_client_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
-    (void) stream, (void) err;
+static void on_client_closed(void *ctx, struct bus_stream *, const struct err *err) {
+    (void) err;
     preflight_free(ctx);
 }
 
@@ -102,10 +102,9 @@ static void note_port_conflict(const struct node_check *n, const char *service, 
     }
 }
 
-static void on_response(void *ctx, struct node_call *call, const void *message) {
+static void on_response(void *ctx, struct node_call *, const void *message) {
     struct node_check *n = ctx;
     const Orlop__PreflightResponse *m = message;
-    (void) call;
     n->responded = m && m->n_errors == n->services.n;
     for (size_t i = 0; n->responded && i < n->services.n; i++)
         if (*m->errors[i])

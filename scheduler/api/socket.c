@@ -87,17 +87,12 @@ static int check_method(const struct task *t, const struct method *m, struct err
     return 0;
 }
 
-static void respond_empty(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+static void respond_empty(struct sched *, struct bus_stream *stream, const ProtobufCMessage *) {
     const Orlop__Empty none = ORLOP__EMPTY__INIT; /* decodes as any empty list */
-    (void) s;
-    (void) req;
     bus_respond_pb(stream, &none.base);
 }
 
-static void respond_not_found(struct sched *s, struct bus_stream *stream,
-                              const ProtobufCMessage *req) {
-    (void) s;
-    (void) req;
+static void respond_not_found(struct sched *, struct bus_stream *stream, const ProtobufCMessage *) {
     bus_fail(stream, -ENOENT, "no such object");
 }
 

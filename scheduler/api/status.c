@@ -270,7 +270,7 @@ static uint64_t current_status_hash(struct sched *s, const char *app, bool last_
                        (struct status_options){.last_good = last_good}))
         mark = l.m.mark;
     app_status_fini(&l);
-    if (s->turning && mark) (void) !map_set(&s->marks, key, (void *) (uintptr_t) mark);
+    if (s->turning && mark) (void) map_set(&s->marks, key, (void *) (uintptr_t) mark);
     return mark;
 }
 

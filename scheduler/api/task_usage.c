@@ -6,11 +6,9 @@
 #include "proto/base/str.h"
 #include "scheduler/fanout/fanout.h"
 
-static int merge_usage_of_tasks(struct arena *a, struct map *seen, ProtobufCMessage *into,
-                                ProtobufCMessage *one, const char *node) {
+static int merge_usage_of_tasks(struct arena *a, struct map *, ProtobufCMessage *into,
+                                ProtobufCMessage *one, const char *) {
     Orlop__TaskUsageAnswer *all = (void *) into, *m = (void *) one;
-    (void) seen;
-    (void) node;
     all->tasks = fanout_grow_array(a, all->tasks, all->n_tasks, m->n_tasks);
     if (!all->tasks) return -ENOMEM;
     for (size_t i = 0; i < m->n_tasks; i++) all->tasks[all->n_tasks++] = m->tasks[i];
@@ -23,7 +21,7 @@ static void keep_requested_tasks_of_node(const struct sched *s, const ProtobufCM
     Orlop__TaskUsageAnswer *m = (void *) one;
     struct map asked = {0};
     for (size_t i = 0; i < r->n_tasks; i++)
-        (void) !map_set(&asked, r->tasks[i], m); /* a failure only omits its row */
+        (void) map_set(&asked, r->tasks[i], m); /* a failure only omits its row */
     size_t n = 0;
     for (size_t i = 0; i < m->n_tasks; i++) {
         const struct task *t = state_task(&s->state, m->tasks[i]->task);

@@ -51,12 +51,11 @@ static Orlop__TokenInfo *describe_token(const struct state *s, struct arena *a,
     return m;
 }
 
-void api__token_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+void api__token_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *) {
     const struct map *table = &s->state.identities.tokens;
     Orlop__TokenListAnswer m = ORLOP__TOKEN_LIST_ANSWER__INIT;
     const Orlop__StoredToken *t;
     struct arena a;
-    (void) req;
     arena_init(&a, 1 << 20);
     m.tokens = arena_alloc(&a, (map_len(table) + 1) * sizeof(void *));
     bool ok = m.tokens != NULL;
@@ -84,10 +83,9 @@ static void *append(struct arena *a, void *list, size_t *n, void *item) {
     return to;
 }
 
-static void add_credential_to_user(void *ctx, const Orlop__UserCredential *c, const char *creator) {
+static void add_credential_to_user(void *ctx, const Orlop__UserCredential *c, const char *) {
     struct user_listing *l = ctx;
     Orlop__UserInfo *user = map_get(&l->by_name, c->user);
-    (void) creator;
     if (!*c->user && str_eq(c->kind, "certificate")) return; /* a node */
     if (!user && (user = arena_alloc(&l->arena, sizeof *user))) {
         orlop__user_info__init(user);
@@ -100,9 +98,8 @@ static void add_credential_to_user(void *ctx, const Orlop__UserCredential *c, co
                                    arena_copy(&l->arena, &c->base));
 }
 
-void api__user_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+void api__user_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *) {
     struct user_listing l = {.m = ORLOP__USER_LIST__INIT};
-    (void) req;
     arena_init(&l.arena, 64 << 20);
     users_each_credential(&s->state, sched_now_ms(s), add_credential_to_user, &l);
     if (l.arena.exhausted)

@@ -22,7 +22,7 @@ static void propose_volume_node(struct sched *s, const char *volume, const char 
     Orlop__EntryVolume e = ORLOP__ENTRY_VOLUME__INIT;
     e.volume = (char *) (uintptr_t) volume;
     e.node = (char *) (uintptr_t) node;
-    (void) !sched_propose_one(s, ORLOP__ENTRY__WHAT_VOLUME, &e, NULL, NULL);
+    (void) sched_propose_one(s, ORLOP__ENTRY__WHAT_VOLUME, &e, NULL, NULL);
 }
 
 /* Names from nodes are untrusted and may become command arguments, so they must not contain spaces
@@ -34,20 +34,18 @@ static bool is_volume_name(const char *name) {
     return !name[strspn(name, allowed)] && *name != '-' && *bare && *bare != '-';
 }
 
-static void drop_invalid_volumes(const struct sched *s, const ProtobufCMessage *req,
-                                 ProtobufCMessage *one, const char *node) {
+static void drop_invalid_volumes(const struct sched *, const ProtobufCMessage *,
+                                 ProtobufCMessage *one, const char *) {
     Orlop__VolumeListAnswer *m = (void *) one;
     size_t n = 0;
-    (void) s, (void) req, (void) node;
     for (size_t i = 0; i < m->n_volumes; i++)
         if (is_volume_name(m->volumes[i]->name)) m->volumes[n++] = m->volumes[i];
     m->n_volumes = n;
 }
 
-static int merge_volumes(struct arena *a, struct map *seen, ProtobufCMessage *into,
+static int merge_volumes(struct arena *a, struct map *, ProtobufCMessage *into,
                          ProtobufCMessage *one, const char *node) {
     Orlop__VolumeListAnswer *all = (void *) into, *m = (void *) one;
-    (void) seen;
     all->volumes = fanout_grow_array(a, all->volumes, all->n_volumes, m->n_volumes);
     if (!all->volumes) return -ENOMEM;
     for (size_t i = 0; i < m->n_volumes; i++) {
@@ -63,8 +61,7 @@ static void emit_volume_event(struct sched *s, const char *kind, const char *nam
 }
 
 static void on_volume_created(struct sched *s, const ProtobufCMessage *req,
-                              const ProtobufCMessage *one, const char *node) {
-    (void) one;
+                              const ProtobufCMessage *, const char *node) {
     const char *name = ((const Orlop__VolumeCreateRequest *) (const void *) req)->name;
     if (!locality_node(&s->state, name)) emit_volume_event(s, "volume.created", name);
     propose_volume_node(s, name, node);
@@ -170,18 +167,16 @@ struct giving_up {
     char volume[];
 };
 
-static void on_client_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void on_client_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct giving_up *g = ctx;
-    (void) stream;
     (void) err;
     g->stream = NULL;
     if (!g->proposed) mem_free(g);
 }
 
-static void on_record_removed(void *ctx, int status, uint64_t idx) {
+static void on_record_removed(void *ctx, int status, uint64_t) {
     static const Orlop__Empty empty = ORLOP__EMPTY__INIT;
     struct giving_up *g = ctx;
-    (void) idx;
     g->proposed = false;
     if (status == 0) emit_volume_event(g->sched, "volume.removed", g->volume);
     if (!g->stream)
@@ -213,8 +208,7 @@ static bool remove_lost_volume(struct sched *s, struct bus_stream *stream,
 }
 
 static void on_volume_removed(struct sched *s, const ProtobufCMessage *req,
-                              const ProtobufCMessage *one, const char *node) {
-    (void) one;
+                              const ProtobufCMessage *, const char *node) {
     const Orlop__VolumeRef *r = (const void *) req;
     const char *home = locality_node(&s->state, r->name);
     char copy[LOCALITY_COPY_MAX];

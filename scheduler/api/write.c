@@ -35,9 +35,8 @@ static void free_write_if_finished(struct write_call *w) {
     if (!w->stream && !w->proposed) mem_free(w);
 }
 
-static void write_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void write_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct write_call *w = ctx;
-    (void) stream;
     (void) err;
     w->stream = NULL;
     if (w->entry) {
@@ -76,10 +75,9 @@ static bool is_applied_or_superseded(const struct write_call *w) {
     return c && c->number >= w->number;
 }
 
-static void write_applied(void *ctx, int status, uint64_t idx) {
+static void write_applied(void *ctx, int status, uint64_t) {
     struct write_call *w = ctx;
     struct cpu_budget_work work;
-    (void) idx;
     w->proposed = false;
     cpu_budget_release_write_slot(w->sched, w->whose);
     /* This runs right after the entry was applied. Rejected and no-op entries are charged too. */

@@ -39,9 +39,8 @@ static void backup_pump(void *ctx, struct bus_stream *stream) {
     bus_end(stream);
 }
 
-static void backup_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void backup_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct backup *b = ctx;
-    (void) stream;
     (void) err;
     mem_free(b->data);
     mem_free(b);
@@ -93,10 +92,8 @@ int cluster_backup_make(struct sched *s, uint8_t **ret, size_t *ret_len) {
     return 0;
 }
 
-void cluster_backup_stream(struct sched *s, struct bus_stream *stream,
-                           const ProtobufCMessage *req) {
+void cluster_backup_stream(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *) {
     static const struct bus_stream_ops ops = {.writable = backup_pump, .closed = backup_closed};
-    (void) req;
     struct backup *b = mem_zalloc(sizeof *b);
     int r = b ? cluster_backup_make(s, &b->data, &b->len) : -ENOMEM;
     if (r < 0) {
@@ -124,9 +121,8 @@ static void free_restore_if_finished(struct restore *r) {
     mem_free(r);
 }
 
-static void restore_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void restore_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct restore *r = ctx;
-    (void) stream;
     (void) err;
     r->stream = NULL;
     free_restore_if_finished(r);

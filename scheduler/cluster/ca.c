@@ -98,9 +98,7 @@ static void respond_with_cluster_info(struct sched *s, struct bus_stream *stream
     arena_fini(&a);
 }
 
-void ca_handle_cluster_show(struct sched *s, struct bus_stream *stream,
-                            const ProtobufCMessage *req) {
-    (void) req;
+void ca_handle_cluster_show(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *) {
     if (identities_ca(&s->state))
         respond_with_cluster_info(s, stream, true);
     else
@@ -152,9 +150,8 @@ static void free_init_if_finished(struct init_call *c) {
     if (!c->stream && !c->proposed) mem_free(c);
 }
 
-static void init_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void init_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct init_call *c = ctx;
-    (void) stream;
     (void) err;
     c->stream = NULL;
     free_init_if_finished(c);
@@ -228,9 +225,8 @@ static void finish_init(struct init_call *c) {
         respond_with_cluster_info(c->sched, c->stream, false);
 }
 
-static void init_applied(void *ctx, int status, uint64_t idx) {
+static void init_applied(void *ctx, int status, uint64_t) {
     struct init_call *c = ctx;
-    (void) idx;
     c->proposed = false;
     if (status == 0 && c->again)
         adopt_address(c);
@@ -374,10 +370,8 @@ static void renew_own_cert(struct cluster *c, const Orlop__StoredPrincipal *self
         log_info("identity.renewed", "ca=\"%s\"", identity_info(c->identity)->issuer);
 }
 
-static void ca_dropped(void *ctx, int status, uint64_t idx) {
+static void ca_dropped(void *ctx, int, uint64_t) {
     struct cluster *c = ctx;
-    (void) status;
-    (void) idx;
     c->dropping = false;
 }
 
@@ -417,9 +411,8 @@ static void free_rotate_if_finished(struct rotate_call *c) {
     if (!c->stream && !c->proposed) mem_free(c);
 }
 
-static void rotate_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void rotate_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct rotate_call *c = ctx;
-    (void) stream;
     (void) err;
     c->stream = NULL;
     free_rotate_if_finished(c);
@@ -433,13 +426,12 @@ static void request_node_renewals(struct sched *s) {
     for (size_t i = 0; map_next(&s->state.nodes, &i, &name, NULL);) {
         struct bus_conn *conn = agents_conn(s->agents, name);
         if (conn)
-            (void) !bus_request(conn, ORLOP__METHOD__RENEW, NULL, 0, &no_callbacks, NULL, &out);
+            (void) bus_request(conn, ORLOP__METHOD__RENEW, NULL, 0, &no_callbacks, NULL, &out);
     }
 }
 
-static void rotate_applied(void *ctx, int status, uint64_t idx) {
+static void rotate_applied(void *ctx, int status, uint64_t) {
     struct rotate_call *c = ctx;
-    (void) idx;
     c->proposed = false;
     if (status == 0) request_node_renewals(c->sched);
     if (c->stream && status == 0)

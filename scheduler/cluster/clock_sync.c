@@ -27,9 +27,8 @@ static bool majority_of_clocks_agree(const struct sched *s) {
     return 2 * agreeing > up;
 }
 
-static void on_clock_set(void *ctx, int status, uint64_t idx) {
+static void on_clock_set(void *ctx, int status, uint64_t) {
     struct sched *s = ctx;
-    (void) idx;
     s->setting_clock = false;
     if (status < 0) return; /* the next tick retries */
     int64_t unix_ns = clock_unix_ns(), offset_ms = (unix_ns - clock_mono_ns()) / 1000000;

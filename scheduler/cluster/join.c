@@ -63,9 +63,8 @@ static void free_join_if_finished(struct join_call *c) {
     if (!c->stream && !c->proposed) mem_free(c);
 }
 
-static void join_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void join_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct join_call *c = ctx;
-    (void) stream;
     (void) err;
     c->stream = NULL;
     free_join_if_finished(c);
@@ -107,9 +106,8 @@ static void send_join_response(struct join_call *c, const Orlop__StoredPrincipal
 
 static void try_join(struct join_call *c);
 
-static void join_applied(void *ctx, int status, uint64_t idx) {
+static void join_applied(void *ctx, int status, uint64_t) {
     struct join_call *c = ctx;
-    (void) idx;
     c->proposed = false;
     if (c->stream && status < 0)
         bus_fail(c->stream, -EAGAIN, "cannot write to the Raft log now; retry");

@@ -31,13 +31,11 @@ static int fill_members(const struct cluster *c, const struct store_view *v, str
     return 0;
 }
 
-void cluster_list_schedulers(struct sched *s, struct bus_stream *stream,
-                             const ProtobufCMessage *req) {
+void cluster_list_schedulers(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *) {
     Orlop__MemberListAnswer m = ORLOP__MEMBER_LIST_ANSWER__INIT;
     struct store_view v = {0};
     struct arena a;
     char text[256];
-    (void) req;
     arena_init(&a, ANSWER_BYTES);
     if (s->store) store_get_membership_status(s->store, &v);
     m.note = (char *) (uintptr_t) cluster_quorum_warning(&v, text, sizeof text);
@@ -61,9 +59,8 @@ static void free_removal_if_finished(struct removal *r) {
     if (!r->stream && !r->proposed) mem_free(r);
 }
 
-static void removal_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void removal_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct removal *r = ctx;
-    (void) stream;
     (void) err;
     r->stream = NULL;
     free_removal_if_finished(r);

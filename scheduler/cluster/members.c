@@ -62,8 +62,7 @@ static void on_raft_config_changed(void *ctx, int status) {
     if (status == 0) members_reconcile_raft_config(c);
 }
 
-static void ignore_transfer(void *ctx) {
-    (void) ctx;
+static void ignore_transfer(void *) {
 }
 
 static void start_raft_config_change(struct cluster *c, const struct step *step) {
@@ -77,9 +76,8 @@ static void start_raft_config_change(struct cluster *c, const struct step *step)
                  names[step->what]);
 }
 
-static void on_proposed(void *ctx, int status, uint64_t idx) {
+static void on_proposed(void *ctx, int status, uint64_t) {
     struct cluster *c = ctx;
-    (void) idx;
     c->proposing = false;
     if (status < 0) log_info("cluster.members", "error=%d next=\"retry\"", status);
 }
@@ -162,9 +160,8 @@ static void free_hello_if_finished(struct hello *h) {
     if (!h->stream && !h->proposed) mem_free(h);
 }
 
-static void hello_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void hello_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct hello *h = ctx;
-    (void) stream;
     (void) err;
     h->stream = NULL;
     free_hello_if_finished(h);
@@ -181,10 +178,9 @@ static void send_welcome(struct cluster *c, struct bus_stream *stream, const str
     arena_fini(&a);
 }
 
-static void hello_applied(void *ctx, int status, uint64_t idx) {
+static void hello_applied(void *ctx, int status, uint64_t) {
     struct hello *h = ctx;
     const struct member *m = state_member_on(&h->cluster->sched->state, h->node);
-    (void) idx;
     h->proposed = false;
     if (h->stream && status == 0 && m)
         send_welcome(h->cluster, h->stream, m);
@@ -328,9 +324,8 @@ static void retire_if_leaderless(struct cluster *c, const char *why) {
     timer_stop(&c->beat);
 }
 
-static void on_own_hello_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void on_own_hello_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct cluster *c = ctx;
-    (void) stream;
     if (err->code == -EKEYREVOKED)
         retire_if_leaderless(c, err->text);
     else if (err->code && err->code != -EAGAIN && err->code != -ECONNRESET)

@@ -29,9 +29,8 @@ static void propose_switch_to_new_key(struct cluster *c) {
     if (r < 0) log_debug("log.key", "error=%d next=\"retry\"", r);
 }
 
-static void on_key_sent(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void on_key_sent(void *ctx, struct bus_stream *, const struct err *err) {
     struct cluster *c = ctx;
-    (void) stream;
     if (err->code) c->rekey.failed = true;
     if (err->code && err->code != c->rekey.told) {
         log_warn("log.key", "error=\"%s\" next=\"keep the current key and retry\"", err->text);

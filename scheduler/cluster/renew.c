@@ -72,13 +72,12 @@ static void free_pending_update(struct open_note *o) {
     mem_free(o);
 }
 
-static void on_principal_update_applied(void *ctx, int status, uint64_t idx) {
-    (void) status, (void) idx;
+static void on_principal_update_applied(void *ctx, int, uint64_t) {
     free_pending_update(ctx);
 }
 
-static void on_principal_update_sent(void *ctx, struct bus_stream *stream, const struct err *err) {
-    (void) stream, (void) err;
+static void on_principal_update_sent(void *ctx, struct bus_stream *, const struct err *err) {
+    (void) err;
     free_pending_update(ctx);
 }
 
@@ -171,9 +170,8 @@ static void free_renewal_if_finished(struct renewal *c) {
     if (!c->stream && !c->pending) mem_free(c);
 }
 
-static void renewal_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void renewal_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct renewal *c = ctx;
-    (void) stream;
     (void) err;
     c->stream = NULL;
     free_renewal_if_finished(c);
@@ -191,13 +189,11 @@ static void finish_renewal(struct renewal *c, int status) {
     free_renewal_if_finished(c);
 }
 
-static void on_renewal_applied(void *ctx, int status, uint64_t idx) {
-    (void) idx;
+static void on_renewal_applied(void *ctx, int status, uint64_t) {
     finish_renewal(ctx, status);
 }
 
-static void on_renewal_forwarded(void *ctx, struct bus_stream *stream, const struct err *err) {
-    (void) stream;
+static void on_renewal_forwarded(void *ctx, struct bus_stream *, const struct err *err) {
     finish_renewal(ctx, err->code);
 }
 

@@ -42,11 +42,10 @@ static void list_schedulers(const char *dir, struct buf *out) {
     arena_fini(&a);
 }
 
-static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *stream, uint32_t method,
-                       const uint8_t *body, size_t len) {
+static void on_request(void *ctx, struct bus_conn *, struct bus_stream *stream, uint32_t,
+                       const uint8_t *, size_t) {
     const struct worker_stub *b = ctx;
     struct buf names;
-    (void) c, (void) method, (void) body, (void) len;
     buf_init(&names, ERR_TEXT_MAX);
     list_schedulers(b->dir, &names);
     bus_fail(stream, -ENOTCONN,
@@ -56,9 +55,8 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *stream,
     buf_fini(&names);
 }
 
-static void on_signal(uv_signal_t *s, int signum) {
+static void on_signal(uv_signal_t *s, int) {
     struct worker_stub *b = s->data;
-    (void) signum;
     for (size_t i = 0; i < array_len(b->signals); i++)
         uv_close((uv_handle_t *) &b->signals[i], NULL);
     bus_close(b->bus, NULL, NULL);

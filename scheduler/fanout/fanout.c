@@ -128,16 +128,13 @@ struct listener {
     char node[CHECK_NAME_MAX + 1];
 };
 
-static void on_observed_data(void *ctx, struct bus_stream *stream, const uint8_t *body,
-                             size_t len) {
+static void on_observed_data(void *ctx, struct bus_stream *, const uint8_t *body, size_t len) {
     struct listener *l = ctx;
-    (void) stream;
     l->heard(l->ctx, l->node, body, len);
 }
 
-static void on_observed_close(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void on_observed_close(void *ctx, struct bus_stream *, const struct err *err) {
     struct listener *l = ctx;
-    (void) stream;
     (void) err;
     l->heard(l->ctx, l->node, NULL, 0);
     mem_free(l);
@@ -537,9 +534,8 @@ static bool call_next_node(void *ctx, struct node_call **handle) {
 }
 
 /* The pending calls continue, so that they still count against the client's limits. */
-static void client_gone(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void client_gone(void *ctx, struct bus_stream *, const struct err *err) {
     struct round *r = ctx;
-    (void) stream;
     (void) err;
     r->client = NULL;
     if (r->then) r->then(r->ctx, NULL, &(struct fanout_result){0});

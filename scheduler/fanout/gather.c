@@ -37,9 +37,8 @@ static bool has_memory_budget(const struct sched *s, struct tenant_id owner, boo
     return group < most && (!owner.set || own < shares_one(GATHERINGS_BYTES));
 }
 
-static void on_client_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void on_client_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct gathering *x = ctx;
-    (void) stream;
     (void) err;
     node_calls_cancel(x->calls, GATHER_AT_ONCE);
     timer_stop(&x->read_timeout);
@@ -50,10 +49,9 @@ static void on_client_closed(void *ctx, struct bus_stream *stream, const struct 
     mem_free(x);
 }
 
-static void on_client_writable(void *ctx, struct bus_stream *stream) {
+static void on_client_writable(void *ctx, struct bus_stream *) {
     struct gathering *x = ctx;
     struct cpu_budget_work work;
-    (void) stream;
     cpu_budget_begin(&work, x->share.app);
     x->ops->answer(&x->g);
     cpu_budget_end(x->g.sched, &work, CPU_BUDGET_REQUESTS);

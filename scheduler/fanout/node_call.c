@@ -7,10 +7,9 @@
 #include "proto/model/node_path.h"
 #include "scheduler/session/agents.h"
 
-static void on_call_data(void *ctx, struct bus_stream *stream, const uint8_t *body, size_t len) {
+static void on_call_data(void *ctx, struct bus_stream *, const uint8_t *body, size_t len) {
     struct node_call *c = ctx;
     const struct node_call_ops *ops = c->ops;
-    (void) stream;
     if (!ops || (c->responses++ && !ops->streaming)) return;
     if (ops->encoded) {
         ops->encoded(c->ctx, c, body, len);
@@ -20,11 +19,10 @@ static void on_call_data(void *ctx, struct bus_stream *stream, const uint8_t *bo
     }
 }
 
-static void on_call_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void on_call_closed(void *ctx, struct bus_stream *, const struct err *err) {
     static const struct err timeout = {.code = -ETIMEDOUT, .text = "not responding"};
     struct node_call *c = ctx;
     const struct node_call_ops *ops = c->ops;
-    (void) stream;
     c->timed_out &= err->code == -ECANCELED; /* the stream may have ended before the timer */
     timer_stop(&c->timeout);
     node_call_detach(c);

@@ -78,9 +78,9 @@ static void run_next_step(void *ctx) {
     op_run(op, op->next);
 }
 
-void op_client_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+void op_client_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct operation *op = ctx;
-    (void) stream, (void) err;
+    (void) err;
     op->client = NULL;
     if (!op->detached) op_cancel(op, -ECANCELED, "cancelled by the client");
 }
@@ -135,8 +135,7 @@ int op_await(struct operation *op, op_step *next) {
     return 0;
 }
 
-static void on_op_call_done(void *ctx, const struct node_call *call, const struct err *err) {
-    (void) call;
+static void on_op_call_done(void *ctx, const struct node_call *, const struct err *err) {
     op_resume(ctx, err);
 }
 
@@ -147,11 +146,10 @@ static int describe_log_error(struct err *err, int code) {
                            : err_set(err, code, "cannot write to the scheduler's log");
 }
 
-static void on_op_entry_applied(void *ctx, int status, uint64_t idx) {
+static void on_op_entry_applied(void *ctx, int status, uint64_t) {
     struct operation *op = ctx;
     struct err result = {0};
     bool unknown = status == -ECONNABORTED;
-    (void) idx;
     op->proposing = false;
     op->sched->restoring -= op->replaces_state;
     if (unknown) err_say(&op->err, -EAGAIN, WRITE_OUTCOME_TEXT);

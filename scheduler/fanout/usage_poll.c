@@ -37,8 +37,7 @@ static void on_usage(void *ctx, struct node_call *call, const void *message) {
         if (samples_record(&q->m->figures, &s->state, q->node, m->tasks[i], now_ms) < 0) break;
 }
 
-static void on_closed(void *ctx, const struct node_call *call, const struct err *err) {
-    (void) call;
+static void on_closed(void *ctx, const struct node_call *, const struct err *err) {
     (void) err;
     query_free(ctx);
 }

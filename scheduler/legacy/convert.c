@@ -81,8 +81,7 @@ static int split_staged_revision(struct app *a) {
     return r < 0 ? r : candidate_add_variant(a, staged);
 }
 
-static int keep_service(const struct install *how, const struct service_change *c) {
-    (void) how;
+static int keep_service(const struct install *, const struct service_change *c) {
     if (!c->def) update_clear(c->svc);
     return 0;
 }

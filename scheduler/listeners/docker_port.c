@@ -212,11 +212,9 @@ static int add_client(struct docker_port *p, int accepted, struct err *err) {
     return 0;
 }
 
-static void on_connection(uv_poll_t *h, int status, int events) {
+static void on_connection(uv_poll_t *h, int, int) {
     struct docker_port *p = h->data;
     struct err err = {0};
-    (void) status;
-    (void) events;
     int fd = accept4(p->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
     if (fd < 0 && (errno == EAGAIN || errno == ECONNABORTED)) return;
     if (!timer_active(&p->sweep_timer))

@@ -188,7 +188,7 @@ static int listen_on_saved_port(const char *dir, uint16_t *ret_port) {
     for (uint16_t next = HTTP_PORT_DEFAULT; fd == -EADDRINUSE && next >= HTTP_PORT_LOWEST; next--)
         fd = listen_on_loopback(*ret_port = next);
     len = (size_t) snprintf(number, sizeof number, "%u", *ret_port);
-    if (fd >= 0) (void) !fd_replace_file(AT_FDCWD, file, number, len, 0600); /* best effort */
+    if (fd >= 0) (void) fd_replace_file(AT_FDCWD, file, number, len, 0600); /* best effort */
     return fd;
 }
 
@@ -287,9 +287,8 @@ struct tls_client {
     bool shaken;
 };
 
-static int on_handshake(void *ctx, const struct bus_peer *who) {
+static int on_handshake(void *ctx, const struct bus_peer *) {
     struct tls_client *k = ctx;
-    (void) who;
     k->shaken = true;
     k->port->n_handshaking--;
     list_del(&k->link);
@@ -384,10 +383,9 @@ static int add_tls_client(struct http_port *p, int accepted, struct err *err) {
     return 0;
 }
 
-static void on_tls_connection(uv_poll_t *h, int status, int events) {
+static void on_tls_connection(uv_poll_t *h, int, int) {
     struct http_port *p = h->data;
     struct err err = {0};
-    (void) status, (void) events;
     int fd = accept4(p->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
     if (fd < 0 && (errno == EAGAIN || errno == ECONNABORTED)) return;
     start_sweep_timer(p);
@@ -465,11 +463,9 @@ struct http_port *http_port_new(struct sched *s) {
     return p;
 }
 
-void http_port_handle_open(struct sched *s, struct bus_stream *stream,
-                           const ProtobufCMessage *req) {
+void http_port_handle_open(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *) {
     Orlop__HttpOpenAnswer m = ORLOP__HTTP_OPEN_ANSWER__INIT;
     struct http_port *p = s->http;
-    (void) req;
     if (!p) {
         bus_fail(stream, -EAGAIN, "the scheduler is shutting down");
         return;

@@ -105,7 +105,7 @@ void problems_observe(struct sched *s, const struct change *c) {
         sched_die("out of memory for the event journal");
     if (!s->ready) return;
     /* Without memory, the next full scan covers the app. */
-    if (c->app) (void) !map_set(&s->problems->scan.changed, c->app->name, s);
+    if (c->app) (void) map_set(&s->problems->scan.changed, c->app->name, s);
     if (c->kind == CHANGE_APP_DELETED) {
         resolve_app_problems(get_leader_problem_table(s), c->app->name);
         resolve_app_problems(&s->problems->previews, c->app->name);
@@ -212,9 +212,8 @@ void problems_refresh_app(struct sched *s, const struct app *a, const struct app
         problem_table_end_pass(table_of_app(s, a->name), a->name, clock_mono_ms());
 }
 
-static void on_replicated(void *ctx, int status, uint64_t idx) {
+static void on_replicated(void *ctx, int status, uint64_t) {
     struct problems *p = ctx;
-    (void) idx;
     p->proposing = false;
     if (status < 0) p->retry_ms = clock_mono_ms() + JOURNAL_RETRY_MS;
 }

@@ -173,7 +173,7 @@ int raftlog_open(struct raftlog *l, int dirfd, struct raftlog_found *ret, struct
     }
     l->next = ret->start + ret->n;
     raftlog_delete_old_snapshots(l);
-    (void) !storelog_preallocate(&l->file, RAFTLOG_ROOM); /* best effort on a full disk */
+    (void) storelog_preallocate(&l->file, RAFTLOG_ROOM); /* best effort on a full disk */
     return 0;
 }
 

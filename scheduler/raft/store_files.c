@@ -98,8 +98,7 @@ static int check_loaded_log(const struct store *s, struct err *err) {
     return 0;
 }
 
-static void on_failed(void *ctx, const struct err *err) {
-    (void) ctx;
+static void on_failed(void *, const struct err *err) {
     store__fail(err->text);
 }
 

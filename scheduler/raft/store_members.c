@@ -190,18 +190,16 @@ static void update_tick_interval(struct store *s) {
     timer_repeat(&s->tick, s->loop, ms, ms, on_tick, s);
 }
 
-static int io_start(struct raft_io *io, unsigned ms, raft_io_tick_cb tick, raft_io_recv_cb recv) {
+static int io_start(struct raft_io *io, unsigned, raft_io_tick_cb tick, raft_io_recv_cb recv) {
     struct store *s = container_of(io, struct store, io);
-    (void) ms;
     s->on_tick = tick;
     s->on_message = recv;
     return 0;
 }
 
 /* Members need different random sequences, or they would start elections simultaneously. */
-static int random_between(struct raft_io *io, int min, int max) {
+static int random_between(struct raft_io *, int min, int max) {
     uint32_t v = 0;
-    (void) io;
     (void) !getrandom(&v, sizeof v, 0); /* small reads are never short */
     return max > min ? min + (int) (v % (uint32_t) (max - min)) : min;
 }

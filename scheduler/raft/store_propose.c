@@ -122,8 +122,7 @@ void store__wake(struct store *s) {
     uv_idle_start(&s->pump, on_idle_submit_batch);
 }
 
-static void on_applied(struct raft_apply *req, int status, void *result) {
-    (void) result;
+static void on_applied(struct raft_apply *req, int status, void *) {
     struct store *s = req->data;
     /* On success the callback comes with the *first* entry of the batch: the batch is over when its
      * last one was applied, which fsm_apply sees. */

@@ -128,14 +128,12 @@ static void flush_queue(struct way *w) {
     if (w->stream && w->ends) bus_end(w->stream);
 }
 
-static void on_writable(void *ctx, struct bus_stream *stream) {
-    (void) stream;
+static void on_writable(void *ctx, struct bus_stream *) {
     flush_queue(ctx);
 }
 
-static void on_outbound_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void on_outbound_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct way *w = ctx;
-    (void) stream;
     if (err->code) log_debug("raft.link", "why=\"%s\"", err->text);
     w->stream = NULL;
     fail_queue(w, RAFT_NOCONNECTION);
@@ -220,14 +218,12 @@ static void on_data(void *ctx, struct bus_stream *stream, const uint8_t *data, s
     }
 }
 
-static void on_end(void *ctx, struct bus_stream *stream) {
-    (void) ctx;
+static void on_end(void *, struct bus_stream *stream) {
     bus_end(stream);
 }
 
-static void on_inbound_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void on_inbound_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct inlet *i = ctx;
-    (void) stream;
     (void) err;
     if (i->peer) {
         list_del(&i->link);

@@ -122,7 +122,7 @@ static void record_tenant_image_usage(const struct state *s, struct agent *g,
     for (size_t i = 0; i < m->n_tenants; i++) {
         const Orlop__ImageUse__Of *of = m->tenants[i];
         if (state_tenant(s, of->tenant))
-            (void) !map_set(&g->images, of->tenant, (void *) (uintptr_t) (of->bytes >> 10));
+            (void) map_set(&g->images, of->tenant, (void *) (uintptr_t) (of->bytes >> 10));
     }
 }
 
@@ -133,7 +133,7 @@ static void record_ipv4_only_ports(const struct state *s, struct agent *g,
     for (size_t i = 0; i < h->n_ipv4_only && i < REPORTS_MAX; i++) {
         const Orlop__Ipv4OnlyPort *m = h->ipv4_only[i];
         if (m->port && state_task(s, m->task)) /* the next heartbeat repeats it */
-            (void) !map_set(&g->ipv4_only, m->task, (void *) (uintptr_t) m->port);
+            (void) map_set(&g->ipv4_only, m->task, (void *) (uintptr_t) m->port);
     }
 }
 

@@ -42,9 +42,8 @@ static bool is_registration_current(const struct session *s) {
     return old && new &&a == b &&memcmp(old, new, a) == 0;
 }
 
-static void register_applied(void *ctx, int status, uint64_t idx) {
+static void register_applied(void *ctx, int status, uint64_t) {
     struct session *s = ctx;
-    (void) idx;
     if (status == 0) address_recheck_after_register(s->agents, s->hello->node);
     if (session_over(s)) {
         session_unref(s);
@@ -99,11 +98,10 @@ static bool is_ahead_of_restore(const struct session *s) {
     return v->inc > st->inc || (v->inc == st->inc && v->idx);
 }
 
-static void on_incarnation_raised(void *ctx, int status, uint64_t idx) {
+static void on_incarnation_raised(void *ctx, int status, uint64_t) {
     struct session *s = ctx;
     struct agents *a = s->agents;
     struct agent *g = agents__find_or_create(a, s->hello->node);
-    (void) idx;
     if (g && status == 0) g->raised_after = a->sched->restores;
     if (status == 0) { /* all agents must reconnect to the new incarnation */
         session_fail_all(a);

@@ -145,10 +145,9 @@ static void requeue_statuses(struct session *s, const struct session_batch *b, i
     if (r < 0) session_fail(s, r, "cannot store task statuses now");
 }
 
-static void status_applied(void *ctx, int status, uint64_t idx) {
+static void status_applied(void *ctx, int status, uint64_t) {
     struct status_call *c = ctx;
     struct session *s = c->session;
-    (void) idx;
     s->batch_in_flight = false;
     if (!session_over(s) && status == 0) send_committed(s, c->batch.list, c->batch.n);
     if (!session_over(s) && status < 0) requeue_statuses(s, &c->batch, status);

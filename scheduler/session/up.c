@@ -3,9 +3,8 @@
 
 #include "proto/base/clock.h"
 
-static void on_node_up_applied(void *ctx, int status, uint64_t idx) {
+static void on_node_up_applied(void *ctx, int status, uint64_t) {
     struct session *s = ctx;
-    (void) idx;
     if (status < 0) s->up_proposed = false;
     session_unref(s);
 }

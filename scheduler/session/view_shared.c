@@ -205,7 +205,7 @@ bool view_shared_concerns_all_nodes(struct view_shared *v, const struct state *s
     char *audience = index_get(&v->audiences, n->id);
     if (!audience) {
         audience = concerns_all_nodes(s, n) ? &all : &some;
-        (void) !index_set(&v->audiences, n->id, audience); /* only a cache */
+        (void) index_set(&v->audiences, n->id, audience); /* only a cache */
     }
     return audience == &all;
 }

@@ -13,9 +13,8 @@ enum { VOLUMES_BUDGET_BYTES = 32 << 20 };
 static_assert((int) STATE_HOMES_MAX <= (int) APPLY_ENTRIES_MAX,
               "all lost volumes fit into one proposal");
 
-static void on_found_volumes_applied(void *ctx, int status, uint64_t idx) {
+static void on_found_volumes_applied(void *ctx, int status, uint64_t) {
     struct session *s = ctx;
-    (void) idx;
     if (status < 0) s->volumes_asked = false;
     session_unref(s);
 }
@@ -70,9 +69,8 @@ static void on_volumes(void *ctx, struct bus_stream *stream, const uint8_t *body
     arena_fini(&a);
 }
 
-static void on_volumes_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void on_volumes_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct session *s = ctx;
-    (void) stream;
     s->volumes = NULL;
     if (err->code && err->code != -ECANCELED) s->volumes_asked = false;
     session_unref(s);

@@ -197,7 +197,7 @@ static uint64_t cached_login_bytes(const struct quota_nodes *q, const struct spe
     uintptr_t more = known ? (uintptr_t) index_get(known, (uintptr_t) def) : 0;
     if (more) return more - 1;
     more = login_bytes_for_task(q, def->def) + 1;
-    if (known) (void) !index_set(known, (uintptr_t) def, (void *) more);
+    if (known) (void) index_set(known, (uintptr_t) def, (void *) more);
     return more - 1;
 }
 

@@ -69,7 +69,7 @@ static char empty[] = "", arch[] = "amd64";
 static void send_up(struct agent *a, Orlop__AgentUp *m) {
     m->inc = a->inc;
     m->session = a->session;
-    if (a->stream && !a->mute) (void) !bus_send_pb(a->stream, &m->base);
+    if (a->stream && !a->mute) (void) bus_send_pb(a->stream, &m->base);
     if (a->line && !a->mute) line_send(a->line, &m->base);
 }
 
@@ -207,12 +207,11 @@ static void take_packed_set(struct agent *a, struct arena *arena, const uint8_t 
     buf_fini(&rest);
 }
 
-static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+static void on_data(void *ctx, struct bus_stream *, const uint8_t *body, size_t len) {
     struct agent *a = ctx;
     struct arena arena;
     const uint8_t *at = body, *bytes = body;
     uint64_t what = 0; /* the last field */
-    (void) s;
     if (a->mute) return;
     while (at < body + len) what = next_field(&at, &bytes);
     n_news += what == ORLOP__AGENT_DOWN__WHAT_WANTED || what == ORLOP__AGENT_DOWN__WHAT_COMMITTED;
@@ -234,9 +233,8 @@ static void on_reopen(uv_timer_t *t) {
     open_stream(t->data);
 }
 
-static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+static void on_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct agent *a = ctx;
-    (void) s;
     (void) err;
     n_synced -= a->synced;
     n_lost += !a->mute;
@@ -258,8 +256,7 @@ static void open_stream(struct agent *a) {
     session_send_hello(a);
 }
 
-static void on_up(void *ctx, struct bus_conn *c) {
-    (void) c;
+static void on_up(void *ctx, struct bus_conn *) {
     open_stream(ctx);
 }
 
@@ -349,14 +346,12 @@ static struct bus_conn *api;
 static struct buf answer;
 static bool answered;
 
-static void on_answer(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
-    (void) ctx, (void) s;
+static void on_answer(void *, struct bus_stream *, const uint8_t *body, size_t len) {
     ensure(buf_add(&answer, body, len) == 0);
 }
 
-static void on_answered(void *ctx, struct bus_stream *s, const struct err *err) {
+static void on_answered(void *ctx, struct bus_stream *, const struct err *err) {
     *(struct err *) ctx = *err;
-    (void) s;
     answered = true;
 }
 

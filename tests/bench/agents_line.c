@@ -109,11 +109,10 @@ static void take_frames(struct line *l) {
     }
 }
 
-static void on_readable(uv_poll_t *poll, int status, int events) {
+static void on_readable(uv_poll_t *poll, int status, int) {
     struct line *l = poll->data;
     struct tls *t = l->tls;
     struct err err = {0};
-    (void) events;
     ensure(status == 0 && bytes_prepare_receive_buffer(&t->in, 0) == 0);
     ssize_t n = recv(l->fd, t->in.p + t->in.len, t->in.cap - t->in.len, 0);
     ensure(n > 0); /* else the scheduler has hung up on a node that reads */

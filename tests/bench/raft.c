@@ -85,13 +85,11 @@ struct answer {
     struct raft_said said;
 };
 
-static void on_answer(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
-    (void) s;
+static void on_answer(void *ctx, struct bus_stream *, const uint8_t *body, size_t len) {
     if (len == sizeof(struct raft_said)) memcpy(&((struct answer *) ctx)->said, body, len);
 }
 
-static void on_answered(void *ctx, struct bus_stream *s, const struct err *err) {
-    (void) s;
+static void on_answered(void *ctx, struct bus_stream *, const struct err *err) {
     (void) err;
     ((struct answer *) ctx)->over = true;
 }
@@ -145,10 +143,9 @@ struct writer {
 
 static void write_next(struct writer *w);
 
-static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+static void on_data(void *ctx, struct bus_stream *, const uint8_t *body, size_t len) {
     struct writer *w = ctx;
     struct raft_said said;
-    (void) s;
     ensure(len == sizeof said);
     memcpy(&said, body, sizeof said);
     if (said.status != 0) exit(LEADER_CHANGED); /* on a busy machine: the round is void */
@@ -187,39 +184,27 @@ static struct store *store;
 static bool leads;
 static uint32_t n_committing;
 
-static void apply(void *ctx, uint64_t idx, const uint8_t *data, size_t len) {
-    (void) ctx;
-    (void) idx;
-    (void) data;
-    (void) len;
+static void apply(void *, uint64_t, const uint8_t *, size_t) {
 }
 
-static int snapshot(void *ctx, uint8_t **ret, size_t *ret_len) {
-    (void) ctx;
+static int snapshot(void *, uint8_t **ret, size_t *ret_len) {
     *ret = mem_zalloc(VALUE);
     *ret_len = VALUE;
     return *ret ? 0 : -ENOMEM;
 }
 
-static int restore(void *ctx, uint64_t idx, const uint8_t *data, size_t len) {
-    (void) ctx;
-    (void) idx;
-    (void) data;
-    (void) len;
+static int restore(void *, uint64_t, const uint8_t *, size_t) {
     return 0;
 }
 
-static void leading(void *ctx, bool is, uint64_t term) {
-    (void) ctx;
-    (void) term;
+static void leading(void *, bool is, uint64_t) {
     leads = is;
 }
 
 static void commit_next(struct writer *w);
 
-static void on_committed(void *ctx, int status, uint64_t idx) {
+static void on_committed(void *ctx, int status, uint64_t) {
     struct writer *w = ctx;
-    (void) idx;
     ensure(status == 0);
     n_committing--;
     note(w->since_ns);

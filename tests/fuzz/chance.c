@@ -15,9 +15,8 @@ unsigned long __wrap_getauxval(unsigned long type) {
     return type == AT_RANDOM ? (uintptr_t) key : __real_getauxval(type);
 }
 
-ssize_t __wrap_getrandom(void *p, size_t n, unsigned flags) {
+ssize_t __wrap_getrandom(void *p, size_t n, unsigned) {
     static uint32_t state = 1;
-    (void) flags;
     for (size_t i = 0; i < n; i++) {
         state = state * 1664525 + 1013904223;
         ((uint8_t *) p)[i] = (uint8_t) (state >> 24);

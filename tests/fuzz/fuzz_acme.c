@@ -37,9 +37,8 @@ CURLcode __wrap_curl_easy_setopt(CURL *curl, CURLoption option, ...) {
     return CURLE_OK;
 }
 
-CURLcode __wrap_curl_easy_perform(CURL *curl) {
+CURLcode __wrap_curl_easy_perform(CURL *) {
     char *body = strsep(&server.rest, "\n");
-    (void) curl;
     if (!body) return CURLE_PEER_FAILED_VERIFICATION; /* not retried */
     server.status = strsep(&body, "|");
     server.retry_after = strsep(&body, "|");
@@ -59,10 +58,9 @@ CURLcode __wrap_curl_easy_getinfo(CURL *curl, CURLINFO info, ...) {
     return CURLE_OK;
 }
 
-CURLHcode __wrap_curl_easy_header(CURL *curl, const char *name, size_t index, unsigned origin,
-                                  int request, struct curl_header **ret) {
+CURLHcode __wrap_curl_easy_header(CURL *, const char *name, size_t, unsigned, int,
+                                  struct curl_header **ret) {
     static struct curl_header header;
-    (void) curl, (void) index, (void) origin, (void) request;
     header.value =
         str_eq(name, "Retry-After") ? server.retry_after : server.location; /* also the nonce */
     *ret = &header;
@@ -75,15 +73,13 @@ int __wrap_poll(struct pollfd *fds, nfds_t n, int ms) {
 }
 
 /* The token becomes part of a JSON text without escaping. */
-bool lego_publish_dns_record(int solver, const char *token, char error[static ACME_REFUSAL_MAX]) {
-    (void) solver;
+bool lego_publish_dns_record(int, const char *token, char error[static ACME_REFUSAL_MAX]) {
     ensure(strlen(token) < ACME_TOKEN_MAX && !strpbrk(token, "\"\\\n"));
     snprintf(error, ACME_REFUSAL_MAX, "the provider refuses");
     return *token != 'x';
 }
 
-void lego_remove_dns_record(int solver) {
-    (void) solver;
+void lego_remove_dns_record(int) {
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {

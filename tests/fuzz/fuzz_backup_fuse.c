@@ -66,11 +66,10 @@ static void list_nodes(void) {
     ensure(plain_file);
 }
 
-int LLVMFuzzerInitialize(int *argc, char ***argv) {
+int LLVMFuzzerInitialize(int *, char ***) {
     static struct snapstore store;
     static struct tree_view_part part = {.name = "part"};
     int ends[2];
-    (void) argc, (void) argv;
     store.path = scratch_path("store");
     part.tree = capture_files(&store);
     ensure(tree_view_new(&store, "app", &part, 1, &server.view, NULL) == 0);

@@ -18,8 +18,7 @@ int __wrap_symlink(const char *target, const char *path) {
     return __real_symlink(*target ? link_target : target, path);
 }
 
-static int request_objects(void *ctx, const uint8_t *hashes, size_t n) {
-    (void) ctx;
+static int request_objects(void *, const uint8_t *hashes, size_t n) {
     ensure(hashes && n);
     return 0;
 }

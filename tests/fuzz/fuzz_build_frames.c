@@ -15,17 +15,15 @@ static struct {
     size_t left, piece, held;
 } builder;
 
-int client_request(struct client *c, uint32_t method, const ProtobufCMessage *m,
+int client_request(struct client *, uint32_t, const ProtobufCMessage *,
                    const struct bus_stream_ops *ops, void *ctx, struct bus_stream **ret) {
-    (void) c, (void) method, (void) m;
     builder.ops = ops;
     builder.ctx = *ret = ctx;
     return 0;
 }
 
-void client_run_once(struct client *c) {
+void client_run_once(struct client *) {
     Orlop__PortForwardData m = ORLOP__PORT_FORWARD_DATA__INIT;
-    (void) c;
     if (!builder.left) {
         builder.ops->closed(builder.ctx, NULL, &(struct err){0});
         return;
@@ -39,8 +37,7 @@ void client_run_once(struct client *c) {
     builder.ops->data(builder.ctx, NULL, body, builder.held);
 }
 
-bool client_interrupted(const struct client *c) {
-    (void) c;
+bool client_interrupted(const struct client *) {
     return false;
 }
 
@@ -49,17 +46,14 @@ void bus_consumed(struct bus_stream *s, size_t n) {
     builder.held -= n;
 }
 
-void bus_cancel(struct bus_stream *s) {
-    (void) s;
+void bus_cancel(struct bus_stream *) {
     builder.left = 0;
 }
 
-void bus_stream_hold(struct bus_stream *s) {
-    (void) s;
+void bus_stream_hold(struct bus_stream *) {
 }
 
-int bus_send_pb(struct bus_stream *s, const ProtobufCMessage *m) {
-    (void) s, (void) m;
+int bus_send_pb(struct bus_stream *, const ProtobufCMessage *) {
     return -EPIPE;
 }
 

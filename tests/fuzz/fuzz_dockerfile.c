@@ -13,44 +13,42 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static int digest(void *ctx, const char *from, const char *text, const char *source,
+static int digest(void *, const char *from, const char *text, const char *source,
                   char ret[static FILES_HEX], struct err *err) {
-    (void) ctx, (void) err;
+    (void) err;
     ensure(from && source && (!text || *text));
     snprintf(ret, FILES_HEX, "%zu", strlen(source));
     return 0;
 }
 
 /* A name that is a pattern, and one that is none. */
-static int find(void *ctx, const char *glob, struct strv *ret, struct err *err) {
+static int find(void *, const char *glob, struct strv *ret, struct err *err) {
     static const char *const files[] = {"[a]", "b"};
-    (void) ctx, (void) err;
+    (void) err;
     for (size_t i = 0; i < array_len(files); i++)
         if (ignore_glob_matches(glob, files[i])) ensure(strv_add(ret, files[i]) == 0);
     return 0;
 }
 
-static bool is_dir(void *ctx, const char *path) {
-    (void) ctx;
+static bool is_dir(void *, const char *path) {
     return str_eq(path, "[a]");
 }
 
-static int show(void *ctx, const struct dockerfile_part *part, char **ret_name, struct err *err) {
-    (void) ctx, (void) err;
+static int show(void *, const struct dockerfile_part *part, char **ret_name, struct err *err) {
+    (void) err;
     ensure(part->root);
     *ret_name = need(mem_strdup("part"));
     return 0;
 }
 
-static int image(void *ctx, const char *name, json_t **ret) {
-    (void) ctx, (void) name;
+static int image(void *, const char *, json_t **ret) {
     *ret = json_pack("{s:{s:[si], s:[s], s:i}}", "config", "Env", "E=a\n'b", 1, "OnBuild", "ARG V",
                      "Labels", 1);
     return 0;
 }
 
-static int put_file(void *ctx, const char *path, const char *content, struct err *err) {
-    (void) ctx, (void) err;
+static int put_file(void *, const char *path, const char *content, struct err *err) {
+    (void) err;
     ensure(content && !strstr(path, "../"));
     return 0;
 }

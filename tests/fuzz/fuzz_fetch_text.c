@@ -62,10 +62,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n) {
     (void) fetch_no_proxy_matches(text, "reg.lan", "5000");
     fetch_challenge_parse(text, &c);
     ensure(c.bearer || (!*c.realm && !*c.service));
-    (void) !auth_parse_token_response(text, n, &token, NULL);
+    (void) auth_parse_token_response(text, n, &token, NULL);
     if (image_name_parse(text, &full, hex, NULL) == 0)
         ensure(strchr(full, '/') && strrchr(full, ':'));
-    (void) !image__platform_parse(text, &p, NULL);
+    (void) image__platform_parse(text, &p, NULL);
     read_index(text, n);
     return 0;
 }

@@ -26,7 +26,7 @@ static void exec_once(struct guest_session *s) {
     m.process = 1;
     m.what_case = ORLOP__GUEST_DOWN__WHAT_EXEC;
     m.exec = &exec;
-    if (s->last_exec == 0) (void) !guest_session_check_host_frame(s, &m, NULL);
+    if (s->last_exec == 0) (void) guest_session_check_host_frame(s, &m, NULL);
 }
 
 static void check(const struct guest_session *s, size_t output) {

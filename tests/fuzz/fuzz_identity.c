@@ -33,8 +33,8 @@ static void read_pem(const char *text) {
     struct cert_info info;
     struct identity *id;
     uint8_t key[CERT_KEY_LEN], pin[CERT_PIN_LEN];
-    (void) !cert_csr_key_hash(text, key, NULL);
-    (void) !cert_pem_fingerprint(text, pin, NULL);
+    (void) cert_csr_key_hash(text, key, NULL);
+    (void) cert_pem_fingerprint(text, pin, NULL);
     struct site_times times;
     struct buf clean;
     buf_init(&clean, 1 << 20);

@@ -32,8 +32,7 @@ static void check_peer(void *ctx, const struct probe_peer *p) {
     ensure(probe_table_find(ctx, p->number) == p);
 }
 
-static void send_probe(void *ctx, const struct probe_peer *p, enum probe_kind kind) {
-    (void) kind;
+static void send_probe(void *ctx, const struct probe_peer *p, enum probe_kind) {
     check_peer(ctx, p);
 }
 

@@ -53,10 +53,9 @@ static int decode_parts(const struct http1_head *h, const char *data, size_t siz
     return r;
 }
 
-static int follow_frames(const struct http1_head *h, const char *data, size_t size, size_t step,
-                         struct buf *out) {
+static int follow_frames(const struct http1_head *, const char *data, size_t size, size_t step,
+                         struct buf *) {
     struct stream_frames s = {0};
-    (void) h, (void) out;
     for (size_t at = 0; at < size; at += step)
         stream_frames_feed(&s, data + at, MIN(step, size - at));
     return s.has_ended;

@@ -17,7 +17,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         auto_free char *text = mem_zalloc(size + 1);
         if (size) memcpy(text, data, size);
         for (const char *t = "xLKg"; *t; t++)
-            (void) !tar_parse_extended_header(&x, *t, text, size, &err);
+            (void) tar_parse_extended_header(&x, *t, text, size, &err);
     } else if (tar_parse_header(data, &m, &err) != 1) {
         return 0;
     }

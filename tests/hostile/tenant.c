@@ -116,15 +116,13 @@ struct answer {
     int code;
 };
 
-static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+static void on_data(void *ctx, struct bus_stream *, const uint8_t *body, size_t len) {
     struct answer *a = ctx;
-    (void) s;
     a->told |= memmem(body, len, canary, strlen(canary)) != NULL;
 }
 
-static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+static void on_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct answer *a = ctx;
-    (void) s;
     a->over = true;
     a->code = err->code;
     a->told |= strstr(err->text, canary) != NULL;

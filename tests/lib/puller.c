@@ -10,13 +10,12 @@
 #include "proto/base/mem.h"
 #include "runtime/image/image.h"
 
-static void say(void *ctx, const struct image_pull_event *n) {
+static void say(void *, const struct image_pull_event *n) {
     static const char *const states[] = {
         [IMAGE_LAYER_WAITING] = "waiting", [IMAGE_LAYER_LOADING] = "loading",
         [IMAGE_LAYER_LOADED] = "loaded",   [IMAGE_LAYER_UNPACKING] = "unpacking",
         [IMAGE_LAYER_DONE] = "done",       [IMAGE_LAYER_WAS_HERE] = "was here",
     };
-    (void) ctx;
     if (*n->digest) printf("found %s\n", n->digest);
     if (*n->waiting) printf("waiting %s\n", n->waiting);
     if (*n->layer.id)

@@ -32,41 +32,32 @@ static struct {
 
 /* --- the state ------------------------------------------------------------------------------- */
 
-static void apply(void *ctx, uint64_t idx, const uint8_t *data, size_t len) {
+static void apply(void *, uint64_t, const uint8_t *data, size_t len) {
     struct raft_op op;
-    (void) ctx;
-    (void) idx;
     if (len < sizeof op) return;
     memcpy(&op, data, sizeof op);
     me.value[op.key % RAFT_KEYS] = op.value;
 }
 
-static int snapshot(void *ctx, uint8_t **ret, size_t *ret_len) {
-    (void) ctx;
+static int snapshot(void *, uint8_t **ret, size_t *ret_len) {
     *ret = mem_dup(me.value, sizeof me.value);
     *ret_len = sizeof me.value;
     return *ret ? 0 : -ENOMEM;
 }
 
-static int restore(void *ctx, uint64_t idx, const uint8_t *data, size_t len) {
-    (void) ctx;
-    (void) idx;
+static int restore(void *, uint64_t, const uint8_t *data, size_t len) {
     if (len != sizeof me.value) return -EBADMSG;
     memcpy(me.value, data, len);
     return 0;
 }
 
-static void on_started(void *ctx, int status, uint64_t idx) {
-    (void) ctx;
-    (void) idx;
+static void on_started(void *, int status, uint64_t) {
     me.ready = status == 0 && store_is_leader(me.store);
 }
 
 /* What was committed before it leads, a leader knows once an entry of its own is. */
-static void leading(void *ctx, bool is, uint64_t term) {
+static void leading(void *, bool is, uint64_t) {
     static const struct raft_op start = {.kind = RAFT_PUT, .key = RAFT_KEYS - 1};
-    (void) ctx;
-    (void) term;
     me.ready = false;
     if (is)
         ensure(store_propose(me.store, (const uint8_t *) &start, sizeof start, on_started, NULL) ==
@@ -87,16 +78,13 @@ static uint64_t number_of(const struct bus_conn *conn) {
     return 0;
 }
 
-static void on_up(void *ctx, struct bus_conn *conn) {
+static void on_up(void *, struct bus_conn *conn) {
     uint64_t id = number_of(conn);
-    (void) ctx;
     if (id) store_connect(me.store, id, conn);
 }
 
-static void on_down(void *ctx, struct bus_conn *conn, const struct err *why) {
+static void on_down(void *, struct bus_conn *conn, const struct err *) {
     uint64_t id = number_of(conn);
-    (void) ctx;
-    (void) why;
     if (id) store_connect(me.store, id, NULL);
 }
 
@@ -108,10 +96,9 @@ static void hang_up(uint64_t id) {
 }
 
 /* The bus waits longer from dial to dial than an election takes. */
-static void on_beat(uv_timer_t *t) {
+static void on_beat(uv_timer_t *) {
     static const struct bus_conn_ops ops = {.up = on_up, .down = on_down};
     char url[64];
-    (void) t;
     for (uint64_t id = 1; id <= RAFT_MEMBERS; id++) {
         if (id == me.id || (me.conns[id] && bus_conn_is_up(me.conns[id]) && !is_cut(id))) continue;
         hang_up(id);
@@ -133,9 +120,8 @@ static void call_free(struct call *c) {
     if (!c->stream && !c->busy) mem_free(c);
 }
 
-static void call_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void call_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct call *c = ctx;
-    (void) stream;
     (void) err;
     c->stream = NULL;
     call_free(c);
@@ -150,8 +136,7 @@ static void say(struct call *c, int status, uint64_t value) {
     call_free(c);
 }
 
-static void on_written(void *ctx, int status, uint64_t idx) {
-    (void) idx;
+static void on_written(void *ctx, int status, uint64_t) {
     say(ctx, status, 0);
 }
 
@@ -191,10 +176,8 @@ static void answer_op(struct bus_stream *stream, const uint8_t *body, size_t len
     if (r < 0) say(c, r, 0);
 }
 
-static void on_request(void *ctx, struct bus_conn *conn, struct bus_stream *stream, uint32_t method,
+static void on_request(void *, struct bus_conn *, struct bus_stream *stream, uint32_t method,
                        const uint8_t *body, size_t len) {
-    (void) ctx;
-    (void) conn;
     if (method == RAFT_METHOD) {
         answer_op(stream, body, len);
         return;

@@ -11,12 +11,8 @@
 #include "scheduler/cluster/rekey.h"
 #include "scheduler/cluster/renew.h"
 
-void cluster_forward_to_leader(struct cluster *c, struct bus_stream *stream, uint32_t method,
-                               const uint8_t *body, size_t len) {
-    (void) c;
-    (void) method;
-    (void) body;
-    (void) len;
+void cluster_forward_to_leader(struct cluster *, struct bus_stream *stream, uint32_t,
+                               const uint8_t *, size_t) {
     bus_fail(stream, -EAGAIN, "this scheduler does not lead");
 }
 
@@ -25,25 +21,20 @@ void cluster_forward_allowing_relay(struct cluster *c, struct bus_stream *stream
     cluster_forward_to_leader(c, stream, method, body, len);
 }
 
-const struct member *cluster_members(const struct cluster *c, size_t *ret_n) {
-    (void) c;
+const struct member *cluster_members(const struct cluster *, size_t *ret_n) {
     *ret_n = 0;
     return NULL;
 }
 
-bool cluster_has_lost_quorum(const struct cluster *c) {
-    (void) c;
+bool cluster_has_lost_quorum(const struct cluster *) {
     return false;
 }
 
-bool cluster_leader_checks_callers(const struct cluster *c) {
-    (void) c;
+bool cluster_leader_checks_callers(const struct cluster *) {
     return false;
 }
 
-void cluster_list_schedulers(struct sched *s, struct bus_stream *stream,
-                             const ProtobufCMessage *req) {
-    (void) req;
+void cluster_list_schedulers(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *) {
     cluster_forward_to_leader(s->cluster, stream, 0, NULL, 0);
 }
 
@@ -84,8 +75,7 @@ void rekey_handle_new_key(struct sched *s, struct bus_stream *stream, const Prot
     cluster_list_schedulers(s, stream, req);
 }
 
-void renew_record_key(struct sched *s, const struct bus_peer *peer) {
-    (void) s, (void) peer;
+void renew_record_key(struct sched *, const struct bus_peer *) {
 }
 
 void renew_handle_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {

@@ -11,9 +11,8 @@ void sim_lease_reset(void) {
     for (size_t i = 0; i < SIM_MACHINES; i++) pages[i] = (struct lease){0};
 }
 
-int lease_open(const char *path, struct lease **ret, struct err *err) {
+int lease_open(const char *, struct lease **ret, struct err *err) {
     struct lease *l = &pages[sim.machine];
-    (void) path;
     (void) err;
     if (l->boot != sim_boot) *l = (struct lease){.boot = sim_boot};
     *ret = l;

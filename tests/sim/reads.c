@@ -11,29 +11,24 @@ static struct bus_conn *conns[SIM_MACHINES];
 
 static void later(void);
 
-static void got(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+static void got(void *ctx, struct bus_stream *, const uint8_t *, size_t) {
     const uint64_t *floor = ctx;
     uint64_t idx = sim_message_idx();
-    (void) s;
-    (void) body;
-    (void) len;
     if (idx < *floor)
         sim_violated("I29", "idx %llu is read, and %llu was known before", (unsigned long long) idx,
                      (unsigned long long) *floor);
     check_known(idx);
 }
 
-static void closed(void *ctx, struct bus_stream *s, const struct err *err) {
-    (void) s;
+static void closed(void *ctx, struct bus_stream *, const struct err *err) {
     (void) err;
     mem_free(ctx);
     later();
 }
 
-static void look(void *arg) {
+static void look(void *) {
     static const struct bus_stream_ops ops = {.data = got, .closed = closed};
     struct bus_stream *s;
-    (void) arg;
     struct bus_conn *c = conns[sim_below(sim.schedulers)];
     uint64_t *floor = mem_alloc(sizeof *floor);
     *floor = check.known_idx;

@@ -10,10 +10,7 @@
 #include "scheduler/features/snapshots/state/rollback.h"
 #include "scheduler/features/snapshots/state/selection.h"
 
-static void ignore_result(void *ctx, int status, uint64_t idx) {
-    (void) ctx;
-    (void) status;
-    (void) idx;
+static void ignore_result(void *, int, uint64_t) {
 }
 
 static void take_snapshot(struct sched *s, const struct app *a, char *name) {
@@ -25,7 +22,7 @@ static void take_snapshot(struct sched *s, const struct app *a, char *name) {
         c.snap.moment_unix_ms = sched_now_ms(s);
         e.snap = &c.snap;
         e.manifest = c.spec->app;
-        (void) !sched_propose_one(s, ORLOP__ENTRY__WHAT_SNAP_ADD, &e, ignore_result, NULL);
+        (void) sched_propose_one(s, ORLOP__ENTRY__WHAT_SNAP_ADD, &e, ignore_result, NULL);
     }
     selection_fini(&c);
 }
@@ -41,7 +38,7 @@ static void restore(struct sched *s, const Orlop__Snap *snap) {
     id.number = r.swap->id = sim.order;
     r.request = &id;
     r.swap->n_fills = 0;
-    (void) !sched_propose_one(s, ORLOP__ENTRY__WHAT_SWAP_BEGIN, &r, ignore_result, NULL);
+    (void) sched_propose_one(s, ORLOP__ENTRY__WHAT_SWAP_BEGIN, &r, ignore_result, NULL);
 }
 
 static void snapshot_or_restore(void *arg) {

@@ -42,8 +42,7 @@ unsigned sim_standby_primary(void) {
     return home ? machine_of(home) : 0;
 }
 
-static void count_writer(const struct sandbox *s, void *n) {
-    (void) s;
+static void count_writer(const struct sandbox *, void *n) {
     ++*(unsigned *) n;
 }
 
@@ -72,8 +71,7 @@ void check_writer_starts(const struct sandbox *s) {
     machines[sim.machine].written_ms = clock_unix_ms();
 }
 
-void check_writer_ends(const struct sandbox *s) {
-    (void) s;
+void check_writer_ends(const struct sandbox *) {
     machines[sim.machine].written_ms = clock_unix_ms();
 }
 
@@ -125,7 +123,7 @@ static void send_news(struct bus_stream *s, Orlop__CaptureNews__Step step, size_
     ensure(n_places <= array_len(trees));
     m.step = step;
     if (step != ORLOP__CAPTURE_NEWS__STEP__SEALED) {
-        (void) !bus_send_pb(s, &m.base);
+        (void) bus_send_pb(s, &m.base);
         return;
     }
     snprintf(id, sizeof id, "%064llx", (unsigned long long) written_ms);
@@ -244,9 +242,8 @@ bool sim_standby_request(struct bus_stream *s, uint32_t method, const uint8_t *b
 /* A tree's ID is its content, so every node has it. */
 /* NOLINTBEGIN(bugprone-reserved-identifier) */
 typeof(tree_transfer_begin) __wrap_tree_transfer_begin;
-int __wrap_tree_transfer_begin(struct sched *s, const struct tree_transfer_request *o,
-                               struct tree_transfer **ret, struct err *why) {
-    (void) s, (void) o, (void) ret, (void) why;
+int __wrap_tree_transfer_begin(struct sched *, const struct tree_transfer_request *,
+                               struct tree_transfer **, struct err *) {
     return 1;
 }
 /* NOLINTEND(bugprone-reserved-identifier) */

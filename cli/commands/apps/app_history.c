@@ -118,10 +118,9 @@ static json_t *changed_image_names(const Orlop__RevisionInfo *now,
     return list;
 }
 
-static json_t *show_images(json_t *value, const struct field_of *of) {
+static json_t *show_images(json_t *value, const struct field_of *) {
     size_t n = json_array_size(value);
     struct buf text;
-    (void) of;
     buf_init(&text, 64 << 10);
     for (size_t i = 0; i < n && i < IMAGES_SHOWN; i++)
         buf_printf(&text, "%s%s", i ? ", " : "", json_string_value(json_array_get(value, i)));
@@ -132,10 +131,9 @@ static json_t *show_images(json_t *value, const struct field_of *of) {
 }
 
 /* In the form that `logs --since` accepts. */
-static json_t *show_time(json_t *value, const struct field_of *of) {
+static json_t *show_time(json_t *value, const struct field_of *) {
     char stamp[DURATION_STAMP_MAX];
     int64_t ms = json_integer_value(value);
-    (void) of;
     return ms ? json_sprintf("%.19sZ", duration_stamp(ms * 1000000, stamp))
               : json_string("unknown");
 }
@@ -160,16 +158,14 @@ static json_t *show_result(json_t *value, const struct field_of *of) {
                              : json_sprintf("%s, images removed", text);
 }
 
-static json_t *show_commit(json_t *value, const struct field_of *of) {
+static json_t *show_commit(json_t *value, const struct field_of *) {
     const char *id = json_string_value(json_object_get(value, "id"));
-    (void) of;
     if (!id) return json_string("-");
     return json_sprintf("%.7s %s: %s", id, json_string_value(json_object_get(value, "author")),
                         json_string_value(json_object_get(value, "subject")));
 }
 
-static json_t *show_user(json_t *value, const struct field_of *of) {
-    (void) of;
+static json_t *show_user(json_t *value, const struct field_of *) {
     return json_string_length(value) ? json_incref(value) : json_string("unknown");
 }
 

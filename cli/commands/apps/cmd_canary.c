@@ -22,8 +22,7 @@ static const struct usage abort_usage = {
                "the old revision. A waiting 'orlop up' fails.",
     .max = 1};
 
-static json_t *format_traffic_percent(json_t *value, const struct field_of *of) {
-    (void) of;
+static json_t *format_traffic_percent(json_t *value, const struct field_of *) {
     return need(json_sprintf("%lld%%", json_integer_value(value)));
 }
 
@@ -33,20 +32,17 @@ static json_t *format_error_ratio(json_t *counts, const char *errors, const char
                              json_integer_value(json_object_get(counts, requests))));
 }
 
-static json_t *show_new_errors(json_t *value, const struct field_of *of) {
-    (void) of;
+static json_t *show_new_errors(json_t *value, const struct field_of *) {
     return format_error_ratio(value, "new_errors", "new_requests");
 }
 
-static json_t *show_old_errors(json_t *value, const struct field_of *of) {
-    (void) of;
+static json_t *show_old_errors(json_t *value, const struct field_of *) {
     return format_error_ratio(value, "old_errors", "old_requests");
 }
 
-static json_t *format_time_remaining(json_t *value, const struct field_of *of) {
+static json_t *format_time_remaining(json_t *value, const struct field_of *) {
     char text[DURATION_TEXT_MAX];
     int64_t ms = json_integer_value(value) - clock_unix_ms();
-    (void) of;
     return need(json_string(ms > 0 ? duration_text(ms, text) : ""));
 }
 

@@ -36,9 +36,8 @@ static json_t *format_next_run(json_t *value, const struct field_of *of) {
                                                              : json_incref(value);
 }
 
-static json_t *format_last_run_state(json_t *runs, const struct field_of *of) {
+static json_t *format_last_run_state(json_t *runs, const struct field_of *) {
     json_t *state = json_object_get(json_array_get(runs, 0), "state");
-    (void) of;
     return state ? json_incref(state) : json_string("");
 }
 

@@ -295,8 +295,7 @@ static int source_webhook(struct cli *cli, int argc, char **argv) {
 
 /* --- ls, pause, resume, rm ------------------------------------------------------------------- */
 
-static json_t *show_commit(json_t *value, const struct field_of *of) {
-    (void) of;
+static json_t *show_commit(json_t *value, const struct field_of *) {
     return need(json_string_length(value) ? json_sprintf("%.7s", json_string_value(value))
                                           : json_string("-"));
 }

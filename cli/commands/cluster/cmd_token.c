@@ -195,8 +195,7 @@ static json_t *format_remaining_validity(json_t *value, const struct field_of *o
                                         : duration_text(left, buf)));
 }
 
-static json_t *format_owner(json_t *value, const struct field_of *of) {
-    (void) of;
+static json_t *format_owner(json_t *value, const struct field_of *) {
     return json_string_length(value) ? json_incref(value) : need(json_string("(no owner)"));
 }
 

@@ -26,8 +26,7 @@ static json_t *flatten_user_credentials(json_t *users) {
     return rows;
 }
 
-static json_t *show_user(json_t *value, const struct field_of *of) {
-    (void) of;
+static json_t *show_user(json_t *value, const struct field_of *) {
     return json_string_length(value) ? json_incref(value) : need(json_string("(no owner)"));
 }
 

@@ -65,8 +65,7 @@ static int set_mode(struct client *c, char *name, Orlop__NodeMode mode, struct a
     return client_call_write(c, ORLOP__METHOD__NODE_MODE, &q, a, &answer);
 }
 
-static int activate_one(void *ctx, struct client *c, char *name, struct arena *a) {
-    (void) ctx;
+static int activate_one(void *, struct client *c, char *name, struct arena *a) {
     return set_mode(c, name, ORLOP__NODE_MODE__NODE_ACTIVE, a);
 }
 
@@ -74,8 +73,7 @@ int node_activate(struct cli *cli, int argc, char **argv) {
     return each_run(cli, &activate_usage, NULL, activate_one, NULL, argc, argv);
 }
 
-static int cordon_one(void *ctx, struct client *c, char *name, struct arena *a) {
-    (void) ctx;
+static int cordon_one(void *, struct client *c, char *name, struct arena *a) {
     return set_mode(c, name, ORLOP__NODE_MODE__NODE_CORDONED, a);
 }
 
@@ -203,8 +201,7 @@ int node_drain(struct cli *cli, int argc, char **argv) {
 
 /* --- demote, rm ------------------------------------------------------------------------------- */
 
-static int demote_one(void *ctx, struct client *c, char *name, struct arena *a) {
-    (void) ctx;
+static int demote_one(void *, struct client *c, char *name, struct arena *a) {
     Orlop__MemberRemoveRequest q = ORLOP__MEMBER_REMOVE_REQUEST__INIT;
     Orlop__WriteAnswer *answer;
     q.node = name;
@@ -225,11 +222,10 @@ struct node_removal {
     bool force;
 };
 
-static int rm_one(void *ctx, struct client *c, char *name, struct arena *a) {
+static int rm_one(void *ctx, struct client *c, char *name, struct arena *) {
     const struct node_removal *rm = ctx;
     char context[CONTEXT_NAME_MAX];
     Orlop__NodeRemoveRequest q = ORLOP__NODE_REMOVE_REQUEST__INIT;
-    (void) a;
     bool loses_data = false;
     int r = node_data_report(c, name, !rm->force, &loses_data);
     if (!r && data_loss_warn_snapshots(c, NULL, name, "") && !rm->force)

@@ -85,8 +85,7 @@ static json_t *show_services(json_t *list, const struct field_of *of) {
     return json_string(is_data_only ? "none (data only)" : "all");
 }
 
-static json_t *show_memory(json_t *has, const struct field_of *of) {
-    (void) of;
+static json_t *show_memory(json_t *has, const struct field_of *) {
     return json_string(json_is_true(has) ? "yes" : "no");
 }
 

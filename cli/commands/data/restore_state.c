@@ -38,9 +38,8 @@ static void send_upload_chunks(void *ctx, struct bus_stream *s) {
     bus_end(s);
 }
 
-static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+static void on_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct upload *u = ctx;
-    (void) s;
     u->over = true;
     u->err = *err;
 }

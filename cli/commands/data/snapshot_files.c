@@ -145,14 +145,12 @@ static void on_file_bytes(void *ctx, const char *data, ssize_t n) {
         bus_fail(u->stream, EIO, "read the file: %s", err_text(n < 0 ? (int) n : ENOMEM));
 }
 
-static void on_import_answer(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
-    (void) s;
+static void on_import_answer(void *ctx, struct bus_stream *, const uint8_t *body, size_t len) {
     buf_add(&((struct packs_upload *) ctx)->answer, body, len);
 }
 
-static void on_import_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+static void on_import_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct packs_upload *u = ctx;
-    (void) s;
     u->stream = NULL;
     u->err = *err;
     inlet_off(&u->in);

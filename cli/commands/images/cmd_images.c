@@ -49,15 +49,13 @@ static struct image image_of(const Orlop__TaskInfo *t, const Orlop__ImageListAns
     return m;
 }
 
-static json_t *short_id(json_t *value, const struct field_of *of) {
-    (void) of;
+static json_t *short_id(json_t *value, const struct field_of *) {
     return need(json_sprintf("%.*s", ID_SHOWN, json_string_value(value)));
 }
 
-static json_t *show_size(json_t *value, const struct field_of *of) {
+static json_t *show_size(json_t *value, const struct field_of *) {
     char text[RENDER_BYTES_MAX];
     uint64_t n = (uint64_t) json_integer_value(value);
-    (void) of;
     return need(json_string(n ? render_si(n, text) : "-"));
 }
 

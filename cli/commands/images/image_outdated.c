@@ -124,9 +124,8 @@ static int check_apps(struct check *k, const struct args *named) {
     return r;
 }
 
-static json_t *short_digest(json_t *value, const struct field_of *of) {
+static json_t *short_digest(json_t *value, const struct field_of *) {
     const char *colon = strchr(json_string_value(value), ':');
-    (void) of;
     return need(json_sprintf("%.12s", colon ? colon + 1 : "-"));
 }
 

@@ -196,8 +196,7 @@ static int network_create(struct cli *cli, int argc, char **argv) {
 /* --- ls, inspect ----------------------------------------------------------------------------- */
 
 /* The driver name that `network create` accepts. */
-static json_t *driver(json_t *value, const struct field_of *of) {
-    (void) value;
+static json_t *driver(json_t *, const struct field_of *of) {
     return need(
         json_string(json_is_object(json_object_get(of->row, "macvlan")) ? "macvlan" : "overlay"));
 }

@@ -33,15 +33,13 @@ static const struct usage route_retry_usage = {
 
 /* --- ls -------------------------------------------------------------------------------------- */
 
-static json_t *show_expires(json_t *value, const struct field_of *of) {
+static json_t *show_expires(json_t *value, const struct field_of *) {
     const int64_t t = json_integer_value(value);
     char day[TIMESTAMP_MAX];
-    (void) of;
     return need(json_string(t ? timestamp_utc(t, TIMESTAMP_DATE, day) : ""));
 }
 
-static json_t *show_route_state(json_t *value, const struct field_of *of) {
-    (void) of;
+static json_t *show_route_state(json_t *value, const struct field_of *) {
     return json_string_length(value) ? json_incref(value) : need(json_string("served"));
 }
 

@@ -408,18 +408,15 @@ static json_t *requests(json_t *used, const struct field_of *of) {
                                   : need(json_string("no limit"));
 }
 
-static json_t *text_or_any(json_t *value, const struct field_of *of) {
-    (void) of;
+static json_t *text_or_any(json_t *value, const struct field_of *) {
     return need(json_string(json_string_length(value) ? json_string_value(value) : "any"));
 }
 
-static json_t *access_text(json_t *locked, const struct field_of *of) {
-    (void) of;
+static json_t *access_text(json_t *locked, const struct field_of *) {
     return need(json_string(json_is_true(locked) ? "locked" : "open"));
 }
 
-static json_t *apps(json_t *value, const struct field_of *of) {
-    (void) of;
+static json_t *apps(json_t *value, const struct field_of *) {
     return need(json_integer((json_int_t) json_array_size(value)));
 }
 
@@ -461,12 +458,11 @@ static int tenant_inspect(struct cli *cli, int argc, char **argv) {
     return inspect_run(cli, &inspect_usage, inspect_one, argc, argv);
 }
 
-static int remove_tenant(void *ctx, struct client *c, char *name, struct arena *a) {
+static int remove_tenant(void *, struct client *c, char *name, struct arena *a) {
     Orlop__TenantRemoveRequest q = ORLOP__TENANT_REMOVE_REQUEST__INIT;
     Orlop__RequestId id;
     struct err err = {0};
     Orlop__WriteAnswer *response;
-    (void) ctx;
     q.name = name;
     int r = *name && data_loss_warn_snapshots(c, name, NULL, "") ? data_loss_wait_for_ctrl_c(c) : 0;
     if (r) return r;

@@ -182,14 +182,12 @@ static json_t *show_name(json_t *value, const struct field_of *of) {
     return json_incref(json_string_length(value) ? value : json_object_get(of->row, "id"));
 }
 
-static json_t *show_cpus(json_t *value, const struct field_of *of) {
-    (void) of;
+static json_t *show_cpus(json_t *value, const struct field_of *) {
     return need(json_sprintf("%g", (double) json_integer_value(value) / 1000));
 }
 
-static json_t *show_tags(json_t *value, const struct field_of *of) {
+static json_t *show_tags(json_t *value, const struct field_of *) {
     struct buf text;
-    (void) of;
     buf_init(&text, SIZE_MAX / 2);
     for (size_t i = 0; i < json_array_size(value); i++)
         buf_printf(&text, "%s%s", i ? "," : "", json_string_value(json_array_get(value, i)));
@@ -230,8 +228,7 @@ static int template_ls(struct cli *cli, int argc, char **argv) {
     return list_run(cli, &list, argc, argv);
 }
 
-static int remove_and_print(void *ctx, struct client *c, char *name, struct arena *a) {
-    (void) ctx;
+static int remove_and_print(void *, struct client *c, char *name, struct arena *a) {
     int r = remove_template(c, name, a);
     if (!r) puts(name);
     return r;

@@ -13,13 +13,11 @@ static const struct usage usage = {
     .examples = "orlop tenant usage --since 2026-01-01 --until 2026-01-31 --format csv",
     .max = 1};
 
-static json_t *show_seconds(json_t *ms, const struct field_of *of) {
-    (void) of;
+static json_t *show_seconds(json_t *ms, const struct field_of *) {
     return need(json_sprintf("%.1f", (double) json_integer_value(ms) / 1000));
 }
 
-static json_t *show_gib_hours(json_t *mib_seconds, const struct field_of *of) {
-    (void) of;
+static json_t *show_gib_hours(json_t *mib_seconds, const struct field_of *) {
     return need(json_sprintf("%.3f", (double) json_integer_value(mib_seconds) / 1024 / 3600));
 }
 

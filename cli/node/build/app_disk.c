@@ -96,7 +96,7 @@ static int open_loop_control(void) {
         char *const argv[] = {(char[]){"/sbin/modprobe"}, (char[]){"-b"}, (char[]){"loop"}, NULL};
         char output[ERR_TEXT_MAX];
         /* open() reports the result. */
-        (void) !program_run(argv[0], argv, "", MODPROBE_TIMEOUT_MS, output, sizeof output);
+        (void) program_run(argv[0], argv, "", MODPROBE_TIMEOUT_MS, output, sizeof output);
     }
     return open(path, O_RDWR | O_CLOEXEC);
 }

@@ -41,9 +41,7 @@ enum { OWN_FAILURE = 125, VERSION_MS = 20000 };
 
 /* --- the build directory ---------------------------------------------------------------------- */
 
-static int remove_cgroup(const char *path, const struct stat *st, int type, struct FTW *at) {
-    (void) st;
-    (void) at;
+static int remove_cgroup(const char *path, const struct stat *, int type, struct FTW *) {
     if (type == FTW_DP) (void) rmdir(path); /* fails if it is in use */
     return 0;
 }
@@ -508,7 +506,7 @@ static int try_build(struct cli *cli, struct client *c, const struct compose_bui
     mem_free(b.seen);
     json_decref(b.origins);
     arena_fini(&b.arena);
-    if (b.lock >= 0) (void) !fd_remove_tree(AT_FDCWD, b.dir); /* the next build retries */
+    if (b.lock >= 0) (void) fd_remove_tree(AT_FDCWD, b.dir); /* the next build retries */
     fd_close(&b.lock);
     fd_close(&b.piped);
     fd_close(&b.results.dir);

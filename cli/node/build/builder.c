@@ -61,7 +61,7 @@ int builder_main(struct cli *cli, const char *state_dir, const char *run_dir) {
         return cli_fail(EXIT_FAILED, "cannot set up the builder");
 
     /* Build steps must not inherit the agent's protection from the OOM killer, nor its umask. */
-    (void) !fd_write_file(AT_FDCWD, "/proc/self/oom_score_adj", "0");
+    (void) fd_write_file(AT_FDCWD, "/proc/self/oom_score_adj", "0");
     umask(022);
     return request->unprivileged ? build_without_root(cli, request->unprivileged)
                                  : build_as_root(cli);

@@ -47,9 +47,8 @@ const Orlop__BuildFrame *builder_channel_receive(int fd, struct arena *a,
     return f && f->what_case == expected ? f : NULL;
 }
 
-int builder_channel_request_objects(void *ctx, const uint8_t *hashes, size_t n) {
+int builder_channel_request_objects(void *, const uint8_t *hashes, size_t n) {
     Orlop__BuildFrame f = ORLOP__BUILD_FRAME__INIT;
-    (void) ctx;
     f.what_case = ORLOP__BUILD_FRAME__WHAT_WANT;
     f.want = (ProtobufCBinaryData){n * FILE_TREE_HASH, (uint8_t *) (uintptr_t) hashes};
     return builder_channel_send(&f);
@@ -118,5 +117,5 @@ void builder_channel_close(int exit_code, char *digest) {
         result.digest = digest;
     f.what_case = ORLOP__BUILD_FRAME__WHAT_RESULT;
     f.result = &result;
-    (void) !builder_channel_send(&f); /* fails only if the client is gone */
+    (void) builder_channel_send(&f); /* fails only if the client is gone */
 }

@@ -33,9 +33,7 @@ static json_t *new_layer_descriptor(const char *packing, const char *digest, off
 
 static uint64_t counted; /* nftw callbacks have no context argument */
 
-static int count_bytes(const char *path, const struct stat *st, int type, struct FTW *at) {
-    (void) path;
-    (void) at;
+static int count_bytes(const char *, const struct stat *st, int type, struct FTW *) {
     if (type != FTW_NS) counted += HEADERS_BYTES + (uint64_t) st->st_size;
     return 0;
 }
@@ -99,8 +97,8 @@ static json_t *verify_blob(const struct build_base *b, const char *digest, const
 
 void layer_blob_record(const struct build_base *b, const char *diff, const json_t *layer) {
     auto_free char *text = need(json_dumps(layer, JSON_COMPACT));
-    (void) !files_write_in_dir(b->made, text, strlen(text), NULL, "%s",
-                               diff + PREFIX_LEN); /* only a cache */
+    (void) files_write_in_dir(b->made, text, strlen(text), NULL, "%s",
+                              diff + PREFIX_LEN); /* only a cache */
 }
 
 static json_t *find_recorded_blob(const struct build_base *b, const char *diff) {

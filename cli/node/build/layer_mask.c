@@ -56,7 +56,7 @@ static int read_list(const char *path, const char *cache, char **ret, size_t *re
     buf_init(&list, LIST_MAX);
     const int r = walk_dir(root, 0, list_opaque_directories, &(struct scan){"", &list});
     if (r == 0 && fd_mkdirs(AT_FDCWD, cache, 0700) == 0)
-        (void) !fd_replace_file(AT_FDCWD, saved, buf_str(&list), list.len, 0600); /* only a cache */
+        (void) fd_replace_file(AT_FDCWD, saved, buf_str(&list), list.len, 0600); /* only a cache */
     *ret_len = list.len;
     *ret = r < 0 ? NULL : need(mem_dup(buf_str(&list), list.len + 1));
     buf_fini(&list);

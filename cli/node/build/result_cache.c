@@ -115,7 +115,7 @@ static int open_or_reset_cache_dir(struct build *b, struct err *err) {
                    *old = need(mem_printf("%s/old-results", b->dir));
     fd_close(&b->results.dir);
     if (b->what->no_cache) {
-        (void) !fd_remove_tree(AT_FDCWD, old); /* the rename reports a failure */
+        (void) fd_remove_tree(AT_FDCWD, old); /* the rename reports a failure */
         if (rename(path, old) < 0 && errno != ENOENT)
             return err_set(err, -errno, "cannot remove %s", path);
     }
@@ -183,6 +183,6 @@ int result_cache_store(struct build *b, const struct dockerfile *d, struct err *
     remove_oldest(b);
     auto_fd int fd =
         openat(b->results.dir, b->results.key.hex, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    if (fd >= 0) (void) !fd_write_all(fd, b->ret_digest, strlen(b->ret_digest));
+    if (fd >= 0) (void) fd_write_all(fd, b->ret_digest, strlen(b->ret_digest));
     return 0;
 }

@@ -78,7 +78,7 @@ int build__expose_secret_files(struct build *b, struct err *err) {
     b->what = w;
     b->piped = sys_memfd_create("secrets", MFD_CLOEXEC);
     if (b->piped < 0) return err_set(err, b->piped, "cannot create a memfd for secrets");
-    (void) !fd_remove_tree(AT_FDCWD, dir); /* left by a killed build with the same PID */
+    (void) fd_remove_tree(AT_FDCWD, dir); /* left by a killed build with the same PID */
     int r = fd_mkdirs(AT_FDCWD, dir, 0700);
     if (r < 0) return err_set(err, r, "cannot create %s", dir);
     r = expose_secrets(b, w, err);

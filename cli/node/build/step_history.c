@@ -66,7 +66,7 @@ void step_history_record(const struct build *b) {
         if (is_new || strv_has(&b->steps.reused, id)) buf_printf(&line, "%s ", id);
     }
     buf_putc(&line, '\n');
-    (void) !fd_write_all(fd, buf_str(&line), line.len);
+    (void) fd_write_all(fd, buf_str(&line), line.len);
     buf_fini(&line);
 }
 

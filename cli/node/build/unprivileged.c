@@ -217,5 +217,5 @@ void unprivileged_build_close(struct unprivileged_build *b) {
     fd_close(&b->userns);
     if (*b->cgroup) confine_builder_remove_cgroup(b->node->cgroup, b->cgroup);
     if (b->stop == UNPRIVILEGED_STOP_NODE_FULL)
-        (void) !build_space_request(b->node); /* for the next build */
+        (void) build_space_request(b->node); /* for the next build */
 }

@@ -33,13 +33,11 @@ static void report_error(const char *text) {
     (void) call(UNPRIVILEGED_ERROR, text, -1, NULL);
 }
 
-static void report_no_space(void *ctx) {
-    (void) ctx;
+static void report_no_space(void *) {
     (void) call(UNPRIVILEGED_NO_SPACE, "", -1, NULL);
 }
 
-static int request_objects(void *ctx, const uint8_t *hashes, size_t n) {
-    (void) ctx;
+static int request_objects(void *, const uint8_t *hashes, size_t n) {
     auto_fd int file = sys_memfd_create("hashes", MFD_CLOEXEC);
     const int r = file < 0 ? file : fd_write_all(file, hashes, n * FILE_TREE_HASH);
     return r == 0 && call(UNPRIVILEGED_WANT, "", file, NULL) ? -EPIPE : r;
@@ -59,9 +57,8 @@ static Orlop__ImageInfo *new_image_info(const char *digest, struct arena *a) {
     return m;
 }
 
-static int fetch_image(void *ctx, const char *name, struct arena *a, const Orlop__ImageInfo **ret) {
+static int fetch_image(void *, const char *name, struct arena *a, const Orlop__ImageInfo **ret) {
     char digest[IMPORT_DIGEST_MAX];
-    (void) ctx;
     const int r = call(UNPRIVILEGED_BASE_IMAGE, name, -1, digest);
     if (!r) *ret = new_image_info(digest, a);
     return r;

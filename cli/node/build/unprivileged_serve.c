@@ -62,8 +62,8 @@ void unprivileged_remember_images(const struct unprivileged_build *b) {
     buf_init(&text, FILES_DOCUMENT_MAX);
     for (size_t i = all->n > REMEMBERED_IMAGES ? all->n - REMEMBERED_IMAGES : 0; i < all->n; i++)
         buf_printf(&text, "%s\n", all->v[i]);
-    (void) !files_write_in_dir(b->cache, buf_str(&text), text.len, NULL,
-                               "images"); /* only a cache */
+    (void) files_write_in_dir(b->cache, buf_str(&text), text.len, NULL,
+                              "images"); /* only a cache */
     buf_fini(&text);
 }
 
@@ -119,8 +119,8 @@ static int import_result(struct unprivileged_build *b, const char *name, int arc
     if (r) return r;
 
     snprintf(b->digest, sizeof b->digest, "%s", ret_digest);
-    (void) !shown_images_add(&b->images, b->digest,
-                             NULL); /* only for the next build's result cache */
+    (void) shown_images_add(&b->images, b->digest,
+                            NULL); /* only for the next build's result cache */
     return 0;
 }
 

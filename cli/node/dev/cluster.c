@@ -102,12 +102,11 @@ static void hardlink_host_images(const struct paths *p, const struct machine *m)
     if (r == 0) return;
     fprintf(stderr, "orlop: %s starts without the host's images: %s\n", m->name,
             r < 0 ? err_text(r) : output);
-    (void) !fd_remove_tree(AT_FDCWD, to); /* a partial copy would be corrupt */
+    (void) fd_remove_tree(AT_FDCWD, to); /* a partial copy would be corrupt */
 }
 
-static int start_orlop(struct cli *cli, void *ctx) {
+static int start_orlop(struct cli *cli, void *) {
     char *argv[] = {(char[]){"dev"}, (char[]){"--detach"}, NULL};
-    (void) ctx;
     return cmd_dev(cli, 2, argv);
 }
 

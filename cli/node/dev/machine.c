@@ -81,17 +81,14 @@ int machine_on(const struct machine *m, pid_t lan) {
 
 /* --- power off -------------------------------------------------------------------------------- */
 
-static int remove_cgroup(const char *path, const struct stat *st, int type, struct FTW *at) {
-    (void) st;
-    (void) at;
+static int remove_cgroup(const char *path, const struct stat *, int type, struct FTW *) {
     if (type == FTW_DP) (void) rmdir(path); /* the next agent handles leftovers */
     return 0;
 }
 
 /* With cgroup v1, a frozen process does not act on SIGKILL until it is thawed. */
-static int thaw_cgroup(const char *path, const struct stat *st, int type, struct FTW *at) {
+static int thaw_cgroup(const char *path, const struct stat *, int type, struct FTW *at) {
     static const char thawed[] = "THAWED";
-    (void) st;
     if (type != FTW_F || strcmp(path + at->base, "freezer.state") != 0) return 0;
     auto_fd int fd = open(path, O_WRONLY | O_CLOEXEC);
     if (fd >= 0) (void) !write(fd, thawed, sizeof thawed - 1); /* the caller retries */

@@ -36,9 +36,8 @@ static void close_relay(struct relay *r) {
     for (int i = 0; i < 2; i++) uv_close((uv_handle_t *) &r->ends[i].tcp, on_closed);
 }
 
-static void on_alloc(uv_handle_t *h, size_t wanted, uv_buf_t *ret) {
+static void on_alloc(uv_handle_t *h, size_t, uv_buf_t *ret) {
     struct end *e = h->data;
-    (void) wanted;
     *ret = uv_buf_init(e->buffer, sizeof e->buffer);
 }
 

@@ -28,5 +28,5 @@ int builder_accept(int door) {
 
 void builder_remove_contexts(const struct paths *paths) {
     char all[PATHS_FULL_MAX];
-    (void) !fd_remove_tree(AT_FDCWD, paths_state(paths, "contexts", all)); /* best effort */
+    (void) fd_remove_tree(AT_FDCWD, paths_state(paths, "contexts", all)); /* best effort */
 }

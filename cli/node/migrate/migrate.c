@@ -156,7 +156,7 @@ static int check_not_started_in_orlop(struct move *m) {
     int r = ran ? 0 : orlop_side_has_run(m->cli, m->journal.steps, &ran);
     if (r || !ran) return r;
     create_set(m->journal.steps, "Started", json_true());
-    (void) !journal_save_phase(&m->journal, m->journal.phase); /* prints its own error */
+    (void) journal_save_phase(&m->journal, m->journal.phase); /* prints its own error */
     return cli_fail(EXIT_FAILED,
                     "%s was started in Orlop before its volumes were fully copied: 'orlop migrate "
                     "--undo %s' reverts, and keeps the data that it wrote",
@@ -210,7 +210,7 @@ static int roll_back(struct move *m) {
         create_set(j->steps, "Started", json_true());
     /* A full disk must not prevent the restart in Docker. A later run that resumes from the old
      * phase notices the running containers. */
-    (void) !journal_save_phase(j, PHASE_UNDOING);
+    (void) journal_save_phase(j, PHASE_UNDOING);
     int r = orlop_side_remove(m->cli, j->steps, kept);
     /* The app must never run in both at once, because bind mounts share their files. */
     int old = r && started

@@ -341,10 +341,7 @@ static int create_volume(struct step_ctx *k, const char *volume, json_t *options
     return call_orlop(k, ORLOP__METHOD__VOLUME_CREATE, &q.base, NULL, NULL);
 }
 
-static int discard(void *ctx, const uint8_t *body, size_t len) {
-    (void) ctx;
-    (void) body;
-    (void) len;
+static int discard(void *, const uint8_t *, size_t) {
     return 0;
 }
 

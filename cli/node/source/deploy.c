@@ -135,10 +135,10 @@ static void report_all_obstacles(struct pipeline_run *run) {
     options.survey = true;
     const bool has_app = project_load_quietly(&run->cli, &options, &p) == 0 &&
                          compose_to_manifest(p, &run->arena, &app) == 0;
-    if (p) (void) !obstacles_check_missing_values(p, run->job->preview_of);
-    (void) !unavailable_check_errors(run->unavailable, &run->report->temporary);
+    if (p) (void) obstacles_check_missing_values(p, run->job->preview_of);
+    (void) unavailable_check_errors(run->unavailable, &run->report->temporary);
 
-    if (has_app && !run->job->promotion) (void) !obstacles_check_builds(run->job->settings, p, app);
+    if (has_app && !run->job->promotion) (void) obstacles_check_builds(run->job->settings, p, app);
     if (has_app) obstacles_report_approval(run->client, p, app);
     compose_project_free(p);
 }
@@ -170,8 +170,7 @@ static int load_and_deploy(struct pipeline_run *run) {
     return r;
 }
 
-static const Orlop__AppVariables *variables_of_job(void *ctx, const char *app) {
-    (void) app;
+static const Orlop__AppVariables *variables_of_job(void *ctx, const char *) {
     return ((const struct pipeline_run *) ctx)->job->variables;
 }
 
@@ -180,7 +179,7 @@ static int enter_project_and_connect(struct pipeline_run *run) {
     if (clearenv() != 0 || setenv("HOME", "/tmp", 1) < 0) return EXIT_FAILED;
     if (chdir("/" WORKER_CHECKOUT) < 0 || (*m->path && chdir(m->path) < 0)) {
         (void) cli_fail(EXIT_MANIFEST, "the repository has no directory %s", m->path);
-        (void) !unavailable_check_errors(run->unavailable, &run->report->temporary);
+        (void) unavailable_check_errors(run->unavailable, &run->report->temporary);
         return EXIT_MANIFEST;
     }
 

@@ -148,7 +148,7 @@ static int arrange_descriptors(const struct jail *j) {
     struct err err = {0};
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 || getppid() != worker || arrange_descriptors(j) < 0)
         _exit(JAIL_SETUP_FAILED);
-    (void) !fd_write_file(AT_FDCWD, "/proc/self/oom_score_adj", "1000"); /* best effort */
+    (void) fd_write_file(AT_FDCWD, "/proc/self/oom_score_adj", "1000"); /* best effort */
     int self = sys_pidfd_open(getpid(), 0);
     const int flags = CLONE_NEWNS | CLONE_NEWPID | CLONE_NEWIPC | (j->network ? 0 : CLONE_NEWNET);
     const pid_t pid = self < 0 || unshare(flags) < 0 ? -1 : fork();

@@ -56,7 +56,7 @@ int unavailable_check_errors(const struct unavailable *u, bool *ret_temporary) {
 static int check_context(const struct unavailable *u, const char *context, const char *dockerfile,
                          bool *ret_temporary) {
     auto_strv struct strv ignored = {0};
-    (void) !ignore_read(context, dockerfile, &ignored, NULL); /* the build reports a failure */
+    (void) ignore_read(context, dockerfile, &ignored, NULL); /* the build reports a failure */
     return check_use(u, &(struct use){context, &ignored}, ret_temporary);
 }
 

@@ -25,9 +25,8 @@ static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t
         record_first_error(ch, -EPIPE, "the builder exited unexpectedly");
 }
 
-static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+static void on_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct build_channel *ch = ctx;
-    (void) s;
     ch->stream = NULL;
     if (!err->code || err->code == -ECONNRESET)
         record_first_error(ch, -ECONNRESET,

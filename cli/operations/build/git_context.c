@@ -72,7 +72,7 @@ int git_context_fetch(const char *text, struct git_context *ret, struct err *err
 }
 
 void git_context_remove(struct git_context *g) {
-    if (g->temporary) (void) !fd_remove_tree(AT_FDCWD, g->temporary);
+    if (g->temporary) (void) fd_remove_tree(AT_FDCWD, g->temporary);
     mem_free(g->temporary);
     mem_free(g->dir);
 }

@@ -109,7 +109,7 @@ static int resolve_and_send_base_image(struct remote *r, char *name, struct aren
     if (r->reuse) build_reuse_add_base_image(r->reuse, r->record, name, m->digest);
     f.what_case = ORLOP__BUILD_FRAME__WHAT_DIGEST;
     f.digest = m->digest;
-    (void) !build_channel_send(&r->channel, &f);
+    (void) build_channel_send(&r->channel, &f);
     return 0;
 }
 
@@ -137,7 +137,7 @@ static int handle_builder_frame(struct remote *r) {
     if (f->what_case == ORLOP__BUILD_FRAME__WHAT_RESULT) return handle_build_result(r, f->result);
     if (f->what_case != ORLOP__BUILD_FRAME__WHAT_OUTPUT)
         return cli_fail(EXIT_FAILED, "the builder sent an unknown request; upgrade this client");
-    (void) !fd_write_all(STDERR_FILENO, f->output.data, f->output.len);
+    (void) fd_write_all(STDERR_FILENO, f->output.data, f->output.len);
     return 0;
 }
 
@@ -194,7 +194,7 @@ static int run_remote_build(struct remote *r) {
     f.what_case = ORLOP__BUILD_FRAME__WHAT_SPEC;
     f.spec = &spec;
     build_channel_open(&r->channel, r->client, r->node);
-    (void) !build_channel_send(&r->channel, &f);
+    (void) build_channel_send(&r->channel, &f);
     while (!code && !r->digest) code = handle_builder_frame(r);
     build_channel_close(&r->channel);
     if (code) node_programs_warn_missing(r->client, r->node->name, PROGRAMS_FOR_BUILDS);

@@ -74,15 +74,12 @@ static void retry_or_drop(struct forwarded *k, const struct err *err) {
         drop_connection(k, err);
 }
 
-static void on_refused(void *ctx, struct bus_stream *s, const struct err *err) {
-    (void) s;
+static void on_refused(void *ctx, struct bus_stream *, const struct err *err) {
     retry_or_drop(ctx, err);
 }
 
-static void on_connected(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+static void on_connected(void *ctx, struct bus_stream *s, const uint8_t *, size_t) {
     struct forwarded *k = ctx;
-    (void) body;
-    (void) len;
     k->tunnel = need(tunnel_new(client_loop(k->f->client), k->fd, s, drop_connection, k));
     k->stream = NULL;
     k->fd = -1;
@@ -105,10 +102,8 @@ static void on_retry(void *ctx) {
     resume_accepting(f);
 }
 
-static void on_listener(uv_poll_t *poll, int status, int events) {
+static void on_listener(uv_poll_t *poll, int, int) {
     struct forwarder *f = poll->data;
-    (void) status;
-    (void) events;
     int fd = accept4(f->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
     if (fd < 0 && errno != EAGAIN) { /* out of descriptors: pause to avoid a busy loop */
         uv_poll_stop(poll);

@@ -106,9 +106,8 @@ static void on_status_delay_elapsed(void *ctx) {
     if (!x->sink->stopped) request_status(x);
 }
 
-static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+static void on_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct run *x = ctx;
-    (void) s;
     x->stream = NULL;
     if (!x->sink) return;
     if (err->code) buf_reset(&x->answer);
@@ -135,8 +134,7 @@ static void request_status(struct run *x) {
  * arrives before the loop runs, or on any thread. */
 static int pressed = -1;
 
-static void on_signal(int signum) {
-    (void) signum;
+static void on_signal(int) {
     os_event_set(pressed);
 }
 
@@ -149,10 +147,8 @@ static void catch_signals(bool caught) {
     for (size_t i = 0; i < array_len(signals); i++) ensure(sigaction(signals[i], &how, NULL) == 0);
 }
 
-static void on_interrupt_event(uv_poll_t *p, int status, int events) {
+static void on_interrupt_event(uv_poll_t *p, int, int) {
     struct run *x = p->data;
-    (void) status;
-    (void) events;
     if (!os_event_clear(pressed)) return;
     x->interrupted = true;
     sink_stop(x->sink);

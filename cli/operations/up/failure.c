@@ -49,7 +49,7 @@ static void print_failed_container_logs(struct cli *cli, const struct failed_up 
     q.services = tasks;
     q.tail = LOG_LINES;
     q.since_unix_ns = up->since_unix_ns;
-    if (q.n_services) (void) !logview_run(cli, (struct logview){.to_stderr = true}, &q);
+    if (q.n_services) (void) logview_run(cli, (struct logview){.to_stderr = true}, &q);
 }
 
 static bool is_serving(const Orlop__ServiceStatus *s, const Orlop__TaskInfo *t) {

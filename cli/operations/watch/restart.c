@@ -138,7 +138,7 @@ static void print_last_log_line(struct cli *cli, char *app, const struct restart
     q.n_services = 1;
     q.tail = 1;
     q.since_unix_ns = c->now->status->started_unix_ms * 1000000;
-    if (q.since_unix_ns) (void) !logview_run(cli, (struct logview){.to_stderr = true}, &q);
+    if (q.since_unix_ns) (void) logview_run(cli, (struct logview){.to_stderr = true}, &q);
 }
 
 static int restart_or_stop_and_wait(struct cli *cli, Orlop__LifeVerb verb, char *app, char *name) {

@@ -30,8 +30,7 @@ int dirwatch_open(void) {
     return r < 0 ? r : steal_fd(&queue);
 }
 
-int dirwatch_add(int fd, const char *dir) {
-    (void) fd;
+int dirwatch_add(int, const char *dir) {
     return dirscan_add(&scan, dir);
 }
 

@@ -22,17 +22,12 @@ void image__gunzip_free(struct image_gunzip *g);
 /* Fills BUF unless the end comes before; 0 = the end. -EBADMSG: damaged or cut off. */
 must_use ssize_t image__gunzip_read(struct image_gunzip *g, void *buf, size_t n, struct err *err);
 #else
-static inline int image__gunzip_new(image_gunzip_source *source, void *ctx,
-                                    struct image_gunzip **ret) {
-    (void) source, (void) ctx, (void) ret;
+static inline int image__gunzip_new(image_gunzip_source *, void *, struct image_gunzip **) {
     return -ENOSYS;
 }
-static inline void image__gunzip_free(struct image_gunzip *g) {
-    (void) g;
+static inline void image__gunzip_free(struct image_gunzip *) {
 }
-static inline ssize_t image__gunzip_read(struct image_gunzip *g, void *buf, size_t n,
-                                         struct err *err) {
-    (void) g, (void) buf, (void) n;
+static inline ssize_t image__gunzip_read(struct image_gunzip *, void *, size_t, struct err *err) {
     return err_set(err, -ENOSYS, "cannot decompress the archive");
 }
 #endif

@@ -123,8 +123,7 @@ static int begin_record(struct sched *s, struct bus_stream *stream, const struct
     return 0;
 }
 
-static void on_logged(void *ctx, int status, uint64_t idx) {
-    (void) ctx, (void) idx;
+static void on_logged(void *, int status, uint64_t) {
     if (status < 0) log_warn("audit.lost", "error=\"%s\"", err_text(status));
 }
 

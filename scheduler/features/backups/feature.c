@@ -96,11 +96,10 @@ static void fill_status(struct arena *a, const struct sched *s, const Orlop__Bac
 }
 
 static void respond_with_status(struct sched *s, struct bus_stream *stream,
-                                const ProtobufCMessage *req) {
+                                const ProtobufCMessage *) {
     const Orlop__BackupState *m = backups_get(&s->state);
     Orlop__BackupStatus status = ORLOP__BACKUP_STATUS__INIT;
     SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
-    (void) req;
     if (m) fill_status(&a, s, m, &status);
     if (a.exhausted)
         bus_fail(stream, -ENOMEM, "out of memory");

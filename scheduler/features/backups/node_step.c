@@ -36,13 +36,12 @@ static op_step send_request, handle_result;
 
 /* --- requests -------------------------------------------------------------------------------- */
 
-static void on_node_response(void *ctx, struct node_call *call, const void *message) {
+static void on_node_response(void *ctx, struct node_call *, const void *message) {
     struct operation *op = ctx;
     struct backup_op *b = backup_of(op);
     const Orlop__NodeBackupResponse *m = message;
     const char *node = b->call->node;
     char text[2 * ERR_TEXT_MAX], size[BACKUP_SIZE_MAX];
-    (void) call;
     if (!m || b->response) return;
     if (m->done) {
         if (!node || protobuf_c_message_get_packed_size(message) <= STEP_WORKER_RESPONSE_BYTES)

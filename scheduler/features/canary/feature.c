@@ -160,7 +160,7 @@ static void evaluate_canary(struct sched *s, const struct service *svc) {
     e.promote = verdict == VERDICT_PROMOTE;
     e.reason = reason;
     /* The next tick retries, and apply ignores a duplicate. */
-    (void) !sched_propose_one(s, ORLOP__ENTRY__WHAT_CANARY_VERDICT, &e, NULL, NULL);
+    (void) sched_propose_one(s, ORLOP__ENTRY__WHAT_CANARY_VERDICT, &e, NULL, NULL);
 }
 
 static void clear_proxy_reports(struct sched *s) {

@@ -134,9 +134,8 @@ static void check_second_copy(const struct problem_sink *to, const struct task *
 }
 
 static int report_app_data_problems(const struct problem_sink *to, const struct app *a,
-                                    const struct app_facts *facts) {
+                                    const struct app_facts *) {
     void *value;
-    (void) facts;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);)
         list_each_entry (const struct task, t, &((const struct service *) value)->tasks,
                          service_link) {

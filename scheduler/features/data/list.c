@@ -284,9 +284,8 @@ static void on_sizes(void *ctx, struct node_call *call, const void *message) {
 
 static node_calls_next measure_next_node;
 
-static void on_measured(void *ctx, const struct node_call *call, const struct err *err) {
+static void on_measured(void *ctx, const struct node_call *, const struct err *err) {
     struct data_listing *x = ctx;
-    (void) call;
     (void) err; /* on failure, the node's sizes stay unknown */
     if (!node_calls_start_in_free_slots(x->calls, MEASURE_NODES, measure_next_node, x))
         op_resume(&x->op, &(struct err){0});

@@ -156,9 +156,8 @@ static void on_source_ready(void *ctx, struct node_call *call, const void *messa
         bus_fail(call->stream, -EBADMSG, "malformed response");
 }
 
-static void on_offer_closed(void *ctx, const struct node_call *call, const struct err *err) {
+static void on_offer_closed(void *ctx, const struct node_call *, const struct err *err) {
     struct taker *t = ctx;
-    (void) call;
     if (t->told) return;
     struct holder *from = t->from;
     holder_ref(from);
@@ -276,10 +275,9 @@ static void on_transfer_complete(void *ctx, struct bus_stream *stream) {
     bus_end(stream);
 }
 
-static void on_request_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void on_request_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct taker *t = ctx;
     struct spread_image *i = t->image;
-    (void) stream;
     (void) err;
     image_request_free(t);
     if (list_empty(&i->takers) && list_empty(&i->holders.all) && !i->not_found)

@@ -76,9 +76,8 @@ static void explain_job_image(struct why *w, const struct service *svc) {
         why_printf(w, "%s: %s", svc->name, text);
 }
 
-static int set_task_image_quota(const struct task *t, struct arena *a, Orlop__TaskSpec *out) {
+static int set_task_image_quota(const struct task *t, struct arena *, Orlop__TaskSpec *out) {
     const struct state *s = t->service->app->state;
-    (void) a;
     out->image_bytes =
         images_tenant_quota_bytes(s, state_tenant(s, t->spec->app->tenant), t->def->def);
     return 0;
@@ -90,8 +89,7 @@ static void init_images_feature(struct sched *s) {
     list_init(&images_leader(s)->proposed_tags);
 }
 
-static void tick_images(struct sched *s, bool may_plan) {
-    (void) may_plan;
+static void tick_images(struct sched *s, bool) {
     image_copies_tick(&images_leader(s)->copies);
 }
 

@@ -71,12 +71,11 @@ static void drop_invalid_names(Orlop__ImageInfo *m) {
 
 /* Node responses are untrusted, and the output is used as command arguments: `orlop image rm
  * $(orlop image ls -q)`. */
-static void drop_invalid_images(const struct sched *s, const ProtobufCMessage *req,
-                                ProtobufCMessage *one, const char *node) {
+static void drop_invalid_images(const struct sched *, const ProtobufCMessage *,
+                                ProtobufCMessage *one, const char *) {
     Orlop__ImageListAnswer *m = (void *) one;
     char hex[IMAGE_HEX_MAX];
     size_t n = 0;
-    (void) s, (void) req, (void) node;
     for (size_t i = 0; i < m->n_images; i++) {
         if (image_digest_parse(m->images[i]->digest, hex, NULL) < 0) continue;
         drop_invalid_names(m->images[i]);
@@ -105,9 +104,8 @@ static int merge_images(struct arena *a, struct map *seen, ProtobufCMessage *int
 
 /* Nodes only know which images their containers use. Images that are protected from pruning count
  * as in use too. */
-static int mark_protected_images_in_use(const struct sched *s, const ProtobufCMessage *req,
+static int mark_protected_images_in_use(const struct sched *s, const ProtobufCMessage *,
                                         ProtobufCMessage *sum) {
-    (void) req;
     const Orlop__ImageListAnswer *m = (const void *) sum;
     struct map keep = {0};
     int r = image_holders_visit(&s->state, HOLDERS_ALL, image_holders_add_digest, &keep);
@@ -160,11 +158,10 @@ static int append_unseen(struct map *seen, uintptr_t bit, char **list, size_t *n
 }
 
 static int merge_remove_responses(struct arena *a, struct map *seen, ProtobufCMessage *into,
-                                  ProtobufCMessage *one, const char *node) {
+                                  ProtobufCMessage *one, const char *) {
     enum { UNTAGGED = 1, DELETED = 2 };
     Orlop__ImageRemoveAnswer *all = (void *) into, *m = (void *) one;
     int r = 0;
-    (void) node;
     all->freed_bytes += m->freed_bytes;
     all->untagged = fanout_grow_array(a, all->untagged, all->n_untagged, m->n_untagged);
     all->deleted = fanout_grow_array(a, all->deleted, all->n_deleted, m->n_deleted);
@@ -198,8 +195,7 @@ static void handle_image_list(struct sched *s, struct bus_stream *stream,
     fanout_all(s, stream, ORLOP__METHOD__IMAGE_LIST, req, *r->tenant ? &of_tenant : &kind);
 }
 
-static void drop_manifest(const ProtobufCMessage *req, ProtobufCMessage *one) {
-    (void) req;
+static void drop_manifest(const ProtobufCMessage *, ProtobufCMessage *one) {
     ((Orlop__ImageInfo *) (void *) one)->manifest.len = 0;
 }
 
@@ -225,9 +221,8 @@ static void handle_image_pull(struct sched *s, struct bus_stream *stream,
 }
 
 /* A redacted config cannot be verified against the digest. */
-static bool is_from_trusted_node(const struct sched *s, const ProtobufCMessage *req,
-                                 const ProtobufCMessage *one, const char *node) {
-    (void) req, (void) one;
+static bool is_from_trusted_node(const struct sched *s, const ProtobufCMessage *,
+                                 const ProtobufCMessage *, const char *node) {
     return forward_is_scheduler_node(s, node);
 }
 
@@ -378,10 +373,9 @@ static void handle_registry_login(struct sched *s, struct bus_stream *stream,
     forward_to_node(s, stream, "", ORLOP__METHOD__REGISTRY_LOGIN, req);
 }
 
-static int merge_usage(struct arena *a, struct map *seen, ProtobufCMessage *into,
-                       ProtobufCMessage *one, const char *node) {
+static int merge_usage(struct arena *a, struct map *, ProtobufCMessage *into, ProtobufCMessage *one,
+                       const char *node) {
     Orlop__ImageUsageAnswer *all = (void *) into, *m = (void *) one;
-    (void) seen;
     all->images = fanout_grow_array(a, all->images, all->n_images, m->n_images);
     if (!all->images) return -ENOMEM;
     if (m->n_nodes) { /* a node reports only on itself */
@@ -401,9 +395,8 @@ static int merge_usage(struct arena *a, struct map *seen, ProtobufCMessage *into
 }
 
 /* Images that are protected from pruning count as in use, as in the image list. */
-static int mark_protected_usage_in_use(const struct sched *s, const ProtobufCMessage *req,
+static int mark_protected_usage_in_use(const struct sched *s, const ProtobufCMessage *,
                                        ProtobufCMessage *sum) {
-    (void) req;
     const Orlop__ImageUsageAnswer *m = (const void *) sum;
     struct map keep = {0};
     int r = image_holders_visit(&s->state, HOLDERS_ALL, image_holders_add_digest, &keep);

@@ -86,7 +86,7 @@ void image_access_grant(struct sched *s, const char *tenant, const char *digest)
     struct given *g = t && *digest ? find_or_add_grants(s, t) : NULL;
     if (!g || strv_has(&g->digests, digest) || is_bind_image(&s->state, digest)) return;
     if (g->digests.n < IMAGE_ACCESS_MAX) {
-        (void) !strv_add(&g->digests, digest); /* on failure, access is verified again */
+        (void) strv_add(&g->digests, digest); /* on failure, access is verified again */
         return;
     }
     char *one = mem_strdup(digest);

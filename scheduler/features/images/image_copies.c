@@ -59,10 +59,9 @@ static void end_request(const struct tracked_image *image) {
         if (c->running[i] == image) c->running[i] = c->running[--c->copying];
 }
 
-static void on_image_inspected(void *ctx, struct node_call *call, const void *message) {
+static void on_image_inspected(void *ctx, struct node_call *, const void *message) {
     struct tracked_image *image = ctx;
     const Orlop__ImageInfo *info = message;
-    (void) call;
     if (info) image->size_bytes = info->size_bytes;
 }
 
@@ -314,7 +313,7 @@ static void propose_record_if_changed(struct sched *s, struct tracked_image *ima
     const Orlop__LocalImage *was = map_get(&s->state.local_images, image->digest);
     bool same = was && was->n_nodes == m.n_nodes;
     for (size_t i = 0; same && i < m.n_nodes; i++) same = str_eq(was->nodes[i], nodes[i]);
-    if (!same) (void) !sched_propose_one(s, ORLOP__ENTRY__WHAT_LOCAL_IMAGE, &m, NULL, NULL);
+    if (!same) (void) sched_propose_one(s, ORLOP__ENTRY__WHAT_LOCAL_IMAGE, &m, NULL, NULL);
 }
 
 /* The next call repeats a proposal that was lost. */
@@ -332,7 +331,7 @@ void image_copies_record_now(struct image_copies *c) {
         Orlop__LocalImage m = ORLOP__LOCAL_IMAGE__INIT;
         m.digest = record->digest;
         m.remove = true;
-        (void) !sched_propose_one(s, ORLOP__ENTRY__WHAT_LOCAL_IMAGE, &m, NULL, NULL);
+        (void) sched_propose_one(s, ORLOP__ENTRY__WHAT_LOCAL_IMAGE, &m, NULL, NULL);
     }
 }
 

@@ -274,7 +274,7 @@ void image_names_on_removed(struct sched *s, const ProtobufCMessage *req,
         if (!full || map_get(&done, full) || !may_untag(s, req, full, node)) continue;
         emit_image_event(s, "image.untagged", image_name_short(full), "");
         propose_image_name(s, full, "", node, origin, "");
-        (void) !map_set(&done, full, s); /* a failure only risks a duplicate entry */
+        (void) map_set(&done, full, s); /* a failure only risks a duplicate entry */
     }
     for (size_t i = 0; forward_is_scheduler_node(s, node) && i < m->n_deleted; i++)
         emit_image_event(s, "image.deleted", m->deleted[i], m->deleted[i]);

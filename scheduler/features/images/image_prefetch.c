@@ -59,9 +59,8 @@ static void finish_prefetch(struct prefetch *f, const char *failure) {
     sched__wake_loop(f->sched);
 }
 
-static void on_response(void *ctx, const struct node_call *call, const struct err *err) {
+static void on_response(void *ctx, const struct node_call *, const struct err *err) {
     struct prefetch *f = ctx;
-    (void) call;
     if (!err->code)
         finish_prefetch(f, NULL);
     else if (err->code == -EIO || clock_mono_ms() - f->started_ms >= UPDATE_PROGRESS_MS)

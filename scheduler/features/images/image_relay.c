@@ -81,9 +81,8 @@ static void on_not_found(void *ctx) {
     search_free(q);
 }
 
-static void on_client_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void on_client_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct search *q = ctx;
-    (void) stream;
     (void) err;
     image_search_stop(q->find);
     search_free(q);

@@ -27,18 +27,17 @@ static struct bus_conn *searchable_node_conn(const struct image_search *f, const
     return c == f->except ? NULL : c;
 }
 
-static void on_image_found(void *ctx, struct node_call *call, const void *message) {
+static void on_image_found(void *ctx, struct node_call *call, const void *) {
     struct image_search *f = ctx;
-    (void) message;
     if (searchable_node_conn(f, call->node) && f->ops->found(f->ctx, call->node))
         image_search_stop(f);
 }
 
 static node_calls_next query_next_node;
 
-static void on_node_searched(void *ctx, const struct node_call *call, const struct err *err) {
+static void on_node_searched(void *ctx, const struct node_call *, const struct err *err) {
     struct image_search *f = ctx;
-    (void) call, (void) err;
+    (void) err;
     if (node_calls_start_in_free_slots(f->calls, IMAGE_SEARCH_AT_ONCE, query_next_node, f)) return;
     f->ops->over(f->ctx);
     mem_free(f);

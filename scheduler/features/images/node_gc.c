@@ -74,7 +74,7 @@ static void measure_apps_if_due(struct sched *s, const char *node) {
     SCOPED_ARENA(a, API_BUDGET_BYTES);
     q.state = true;
     if (app_files_add(&a, &s->state, &q) == 0)
-        (void) !node_call_start(s, node, ORLOP__METHOD__IMAGE_USAGE, &q.base, &ops, s, NULL);
+        (void) node_call_start(s, node, ORLOP__METHOD__IMAGE_USAGE, &q.base, &ops, s, NULL);
 }
 
 /* --- the collection --- */
@@ -131,5 +131,5 @@ void node_gc_start(struct sched *s, const char *node) {
     q.unused_ms = UNTAGGED_IDLE_MS;
     q.until_roomy = true;
     if (prune_lists_add(&a, s, &q) == 0)
-        (void) !node_call_start(s, node, ORLOP__METHOD__IMAGE_PRUNE, &q.base, &ops, s, NULL);
+        (void) node_call_start(s, node, ORLOP__METHOD__IMAGE_PRUNE, &q.base, &ops, s, NULL);
 }

@@ -76,9 +76,8 @@ void private_images_filter_list(const ProtobufCMessage *req, ProtobufCMessage *o
     m->n_images = n;
 }
 
-static void record_removal(struct sched *s, const ProtobufCMessage *req,
-                           const ProtobufCMessage *one, const char *node) {
-    (void) one;
+static void record_removal(struct sched *s, const ProtobufCMessage *req, const ProtobufCMessage *,
+                           const char *node) {
     image_names_forget(s, ((const Orlop__ImageRef *) (const void *) req)->name, node);
 }
 

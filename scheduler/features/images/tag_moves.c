@@ -72,9 +72,8 @@ bool tag_moves_next(struct sched *s, struct tag_key tag, const char *digest, con
     return true;
 }
 
-static void on_tag_proposal_done(void *ctx, int status, uint64_t idx) {
+static void on_tag_proposal_done(void *ctx, int, uint64_t) {
     struct proposed_tag *p = ctx;
-    (void) status, (void) idx;
     list_del(&p->link);
     arena_fini(&p->arena);
     mem_free(p);

@@ -19,8 +19,7 @@
 
 enum { PROXY_FAULT_CONFIRM_MS = 5000 }; /* the agent retries every second */
 
-static void tick_ingress(struct sched *s, bool may_plan) {
-    (void) may_plan;
+static void tick_ingress(struct sched *s, bool) {
     certificates_tick(feature_data(s, &ingress_feature), s);
 }
 
@@ -124,9 +123,7 @@ static int report_app_route_problems(const struct problem_sink *to, const struct
     return r;
 }
 
-static bool is_route_of_active_service(void *ctx, struct service *svc, const Orlop__Route *r) {
-    (void) ctx;
-    (void) r;
+static bool is_route_of_active_service(void *, struct service *svc, const Orlop__Route *) {
     return problems_is_monitored(svc) && rule_active(svc);
 }
 

@@ -102,8 +102,8 @@ static int add_route_to_proxy_view(const struct service *svc, const struct spec_
     m->older = old_route_if_changed(before, r);
     int e = m->older ? list_old_revision_addresses(svc, before, out->network, a, m) : 0;
     if (!e) e = add_pem(svc, a, m);
-    (void) !routes_basic_auth_users(svc->app->spec, r, &m->users,
-                                    NULL); /* without users, the route responds with 503 */
+    (void) routes_basic_auth_users(svc->app->spec, r, &m->users,
+                                   NULL); /* without users, the route responds with 503 */
     return e;
 }
 

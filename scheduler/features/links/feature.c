@@ -44,8 +44,7 @@ static Orlop__BlockedLinks *compute_links_if_changed(const struct sched *s, stru
     return m && !links_match_state(&s->state, m) ? m : NULL;
 }
 
-static void on_recorded(void *sched, int status, uint64_t idx) {
-    (void) idx;
+static void on_recorded(void *sched, int status, uint64_t) {
     if (status == 0) sched_replan_all_apps(sched);
 }
 
@@ -56,7 +55,7 @@ static void tick_links(struct sched *s, bool may_plan) {
     if (m && ++w->differing_ticks < CONFIRM_TICKS) return;
     w->differing_ticks = 0;
     /* After a failure, a later tick finds the same change. */
-    if (m) (void) !sched_propose_one(s, ORLOP__ENTRY__WHAT_BLOCKED_LINKS, m, on_recorded, s);
+    if (m) (void) sched_propose_one(s, ORLOP__ENTRY__WHAT_BLOCKED_LINKS, m, on_recorded, s);
 }
 
 const struct feature links_feature = {

@@ -32,10 +32,9 @@ struct programs {
     unsigned ticks;
 };
 
-static void on_response(void *ctx, struct node_call *call, const void *message) {
+static void on_response(void *ctx, struct node_call *, const void *message) {
     struct check *k = ctx;
     const Orlop__ProgramsResponse *r = message;
-    (void) call;
     if (!r) return;
 
     const struct host_program *p = r->n_missing ? host_program_named(r->missing[0]->name) : NULL;
@@ -110,9 +109,8 @@ static void stop_checks(struct sched *s) {
     p->ticks = 0;
 }
 
-static void tick_checks(struct sched *s, bool may_plan) {
+static void tick_checks(struct sched *s, bool) {
     struct programs *p = feature_data(s, &programs_feature);
-    (void) may_plan;
     if (!s->ready) {
         stop_checks(s);
     } else if (p->ticks++ % REVIEW_TICKS == 0) {

@@ -138,9 +138,9 @@ static void on_end(void *ctx, struct bus_stream *stream) {
         bus_fail(stream, -EINVAL, "the archive is truncated");
 }
 
-static void on_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void on_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct archive *m = ctx;
-    (void) stream, (void) err;
+    (void) err;
     m->upload = NULL;
     if (!m->is_complete) discard_content(m);
 }

@@ -162,9 +162,8 @@ static void sweep_idle_templates(struct batch *b) {
     }
 }
 
-static void on_batch_applied(void *ctx, int status, uint64_t idx) {
+static void on_batch_applied(void *ctx, int status, uint64_t) {
     struct sandbox_driver *d = ctx;
-    (void) idx;
     d->proposing = false;
     if (status == 0) sandbox_driver_poll_after(d, 0);
 }

@@ -126,10 +126,10 @@ static void free_call(struct guest_call *c) {
     mem_free(c);
 }
 
-static void on_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void on_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct guest_call *c = ctx;
     struct guest_response response;
-    (void) stream, (void) err;
+    (void) err;
     if (c->handle) {
         *c->handle = NULL;
         c->done(c->ctx, parse_response(&c->response, &response) ? &response : NULL);

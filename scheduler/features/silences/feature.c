@@ -36,10 +36,9 @@ static void silence_add(struct sched *s, struct bus_stream *stream, const Protob
         api__write(s, stream, ORLOP__ENTRY__WHAT_SILENCE_ADD, req, r->request);
 }
 
-static void silence_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+static void silence_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *) {
     Orlop__SilenceList list = ORLOP__SILENCE_LIST__INIT;
     Orlop__Silence *active[SILENCES_MAX], *m;
-    (void) req;
     list.silences = active;
     for (size_t i = 0; (m = map_next_value(&s->state.silences, &i));)
         if (m->until_unix_ms > sched_now_ms(s)) active[list.n_silences++] = m;

@@ -82,18 +82,16 @@ static int propose_import_entry(struct operation *op) {
                  : op_propose(op, ORLOP__ENTRY__WHAT_SNAP_ADD, &m->entry, after_import_proposed);
 }
 
-static void on_node_stream_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void on_node_stream_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct snap_import *m = ctx;
-    (void) stream;
     m->pack = NULL;
     if (m->op.client) bus_consumed(m->op.client, m->waiting.len);
     op_resume(&m->op, err);
 }
 
-static void forward_buffered(void *ctx, struct bus_stream *stream) {
+static void forward_buffered(void *ctx, struct bus_stream *) {
     struct snap_import *m = ctx;
     size_t sent = 0;
-    (void) stream;
     while (m->pack && sent < m->waiting.len) {
         size_t n = m->waiting.len - sent < IMPORT_PIECE ? m->waiting.len - sent : IMPORT_PIECE;
         int r = bus_send(m->pack, m->waiting.data + sent, n);

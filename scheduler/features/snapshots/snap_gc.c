@@ -195,22 +195,20 @@ static void schedule_retry(struct node_sweep *w, int code) {
     w->not_before_ms = clock_mono_ms() + (passes ? SWEEP_BUSY_MS : SWEEP_FAILED_MS);
 }
 
-static void on_sweep_response(void *ctx, struct node_call *call, const void *message) {
+static void on_sweep_response(void *ctx, struct node_call *, const void *message) {
     const Orlop__NodeSweepAnswer *m = message;
     struct node_sweep *w = ctx;
     const char *tenant;
     void *value;
-    (void) call;
     for (size_t i = 0; m && map_next(&w->stores, &i, &tenant, &value);) {
         struct store_sweep *t = value;
         if (t->asked && !pb_list_has(m->unswept, m->n_unswept, tenant)) t->begun = 0;
     }
 }
 
-static void on_swept(void *ctx, const struct node_call *call, const struct err *err) {
+static void on_swept(void *ctx, const struct node_call *, const struct err *err) {
     struct node_sweep *w = ctx;
     const int64_t now_ms = clock_mono_ms(), took_ms = now_ms - w->sent_ms;
-    (void) call;
     if (err->code) schedule_retry(w, err->code);
 
     const int64_t rested_ms = now_ms + SWEEP_REST_FACTOR * took_ms;

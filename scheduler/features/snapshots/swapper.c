@@ -82,10 +82,9 @@ static struct swap_phase *enter_swap_phase(struct snapshots *x, const Orlop__Swa
 
 /* --- nodes ----------------------------------------------------------------------------------- */
 
-static void on_node_swapped(void *ctx, const struct node_call *call, const struct err *err) {
+static void on_node_swapped(void *ctx, const struct node_call *, const struct err *err) {
     struct swap_node *n = ctx;
     struct swap_phase *p = n->phase;
-    (void) call;
     n->done = !err->code;
     n->said = *err;
     n->not_before_ms = clock_mono_ms() + SWAPPER_AGAIN_MS;
@@ -168,10 +167,9 @@ static void poll_node(struct swap_phase *p, struct swap_node *n, const Orlop__Sw
 
 /* --- the next phase -------------------------------------------------------------------------- */
 
-static void on_step_applied(void *ctx, int status, uint64_t idx) {
+static void on_step_applied(void *ctx, int status, uint64_t) {
     struct swap_phase *p = ctx;
     (void) status; /* the next poll retries if needed */
-    (void) idx;
     p->proposing = false;
     free_phase_if_finished(p);
 }

@@ -16,7 +16,7 @@ void temporary_propose_snapshot_removal(struct sched *s, const Orlop__Snap *m) {
     q.request = &id;
     q.tenant = tenant.name;
     q.name = m->name;
-    (void) !sched_propose_one(s, ORLOP__ENTRY__WHAT_SNAP_REMOVE, &q, NULL, NULL);
+    (void) sched_propose_one(s, ORLOP__ENTRY__WHAT_SNAP_REMOVE, &q, NULL, NULL);
 }
 
 void temporary_reset_idle_deadline(struct snapshots *x, const Orlop__Snap *m) {

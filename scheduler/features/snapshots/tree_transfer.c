@@ -144,14 +144,12 @@ static void finish_transfer_from_source(struct tree_transfer *b, bool by_receive
     advance_transfer(b);
 }
 
-static void on_sender_done(void *ctx, const struct node_call *call, const struct err *err) {
+static void on_sender_done(void *ctx, const struct node_call *, const struct err *err) {
     struct tree_transfer *b = ctx;
-    (void) call;
     if (!b->receiver) finish_transfer_from_source(b, false, err);
 }
 
-static void on_receiver_done(void *ctx, const struct node_call *call, const struct err *err) {
-    (void) call;
+static void on_receiver_done(void *ctx, const struct node_call *, const struct err *err) {
     finish_transfer_from_source(ctx, true, err);
 }
 

@@ -145,16 +145,15 @@ static void send_age_key_and_hook_secret(const struct state *s, const char *app,
     explicit_bzero(&keys, sizeof keys);
 }
 
-static void on_key_client_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void on_key_client_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct key_call *k = ctx;
-    (void) stream, (void) err;
+    (void) err;
     k->stream = NULL;
     if (!k->proposed) mem_free(k);
 }
 
-static void on_seed_logged(void *ctx, int status, uint64_t idx) {
+static void on_seed_logged(void *ctx, int, uint64_t) {
     struct key_call *k = ctx;
-    (void) status, (void) idx;
     k->proposed = false;
     if (k->stream)
         send_age_key_and_hook_secret(&k->sched->state, k->app, k->stream);

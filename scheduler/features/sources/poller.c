@@ -230,9 +230,9 @@ void poller_describe(struct sched *s, const Orlop__StoredSource *m,
 
 /* --- the end of a cycle ---------------------------------------------------------------------- */
 
-static void on_client_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void on_client_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct sync_client *k = ctx;
-    (void) stream, (void) err;
+    (void) err;
     timer_stop(&k->timeout);
     list_del(&k->link);
     mem_free(k);
@@ -367,13 +367,11 @@ static bool handle_proposal_result(struct watch *w, int status) {
     return false;
 }
 
-static void on_host_key_logged(void *ctx, int status, uint64_t idx) {
-    (void) idx;
+static void on_host_key_logged(void *ctx, int status, uint64_t) {
     if (handle_proposal_result(ctx, status)) queue_deployment_if_needed(ctx);
 }
 
-static void on_run_logged(void *ctx, int status, uint64_t idx) {
-    (void) idx;
+static void on_run_logged(void *ctx, int status, uint64_t) {
     if (handle_proposal_result(ctx, status)) end_poll_cycle(ctx, true);
 }
 

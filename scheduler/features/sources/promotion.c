@@ -179,9 +179,9 @@ static void free_plan_call(struct plan_call *k) {
     mem_free(k);
 }
 
-static void on_plan_client_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void on_plan_client_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct plan_call *k = ctx;
-    (void) stream, (void) err;
+    (void) err;
     k->stream = NULL;
     free_plan_call(k);
 }

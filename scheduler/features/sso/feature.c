@@ -15,11 +15,10 @@ static void change_settings(struct sched *s, struct bus_stream *stream,
     api__write(s, stream, ORLOP__ENTRY__WHAT_SSO_CHANGE, &r.base, r.request);
 }
 
-static void show_settings(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+static void show_settings(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *) {
     static char redacted[] = "";
     Orlop__SsoSettings m = ORLOP__SSO_SETTINGS__INIT;
     Orlop__SsoProvider provider;
-    (void) req;
     if (s->state.sso) {
         m = *s->state.sso;
         provider = *m.provider;
@@ -31,15 +30,14 @@ static void show_settings(struct sched *s, struct bus_stream *stream, const Prot
 }
 
 /* Requests are refused from the moment that a sign-in ends. The entry also closes its connections, such as a terminal's. */
-static void revoke_expired_certificates(struct sched *s, bool may_plan) {
+static void revoke_expired_certificates(struct sched *s, bool) {
     const Orlop__StoredPrincipal *p;
     Orlop__SignInExpiry e = ORLOP__SIGN_IN_EXPIRY__INIT;
-    (void) may_plan;
     if (!s->ready || !s->state.sso || sign_ins_of(s)->ticks++ % EXPIRY_CHECK_TICKS) return;
     for (size_t i = 0; (p = identities_next(&s->state.identities.principals, &i));) {
         if (p->removed_unix_ms || !identities_sign_in_has_ended(p, sched_now_ms(s))) continue;
-        (void) !sched_propose_one(s, ORLOP__ENTRY__WHAT_SIGN_IN_EXPIRY, &e, NULL,
-                                  NULL); /* the next check repeats it */
+        (void) sched_propose_one(s, ORLOP__ENTRY__WHAT_SIGN_IN_EXPIRY, &e, NULL,
+                                 NULL); /* the next check repeats it */
         return;
     }
 }

@@ -45,8 +45,8 @@ static void free_call(struct call *c) {
     mem_free(c);
 }
 
-static void on_client_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
-    (void) stream, (void) err;
+static void on_client_closed(void *ctx, struct bus_stream *, const struct err *err) {
+    (void) err;
     free_call(ctx);
 }
 

@@ -219,11 +219,10 @@ static int update_layout_then_capture(struct operation *op) {
     return propose_record(c, next, update_layout_then_capture);
 }
 
-static void on_clock(void *ctx, struct node_call *call, const void *message) {
+static void on_clock(void *ctx, struct node_call *, const void *message) {
     struct copy_op *c = copy_of(ctx);
     struct standby_clock *last = &c->tracker->clock;
     const Orlop__NodeClock *m = message;
-    (void) call;
     if (!m || !*m->boot_id || strlen(m->boot_id) >= sizeof last->boot_id || m->boottime_ms >> 48)
         return;
     *last = (struct standby_clock){.boottime_ms = (int64_t) m->boottime_ms,
@@ -232,8 +231,7 @@ static void on_clock(void *ctx, struct node_call *call, const void *message) {
     c->copy.clock = arena_copy(&c->op.arena, &m->base);
 }
 
-static void on_clock_done(void *ctx, const struct node_call *call, const struct err *err) {
-    (void) call;
+static void on_clock_done(void *ctx, const struct node_call *, const struct err *err) {
     op_resume(ctx, err);
 }
 

@@ -59,7 +59,7 @@ static void propose_new_standby_node(struct sched *s, const struct standby *b) {
     row.spare = &spare;
     e.row = &row;
     e.expected_mod = b->row ? b->row->mod : 0;
-    (void) !sched_propose_one(s, ORLOP__ENTRY__WHAT_STANDBY, &e, NULL, NULL);
+    (void) sched_propose_one(s, ORLOP__ENTRY__WHAT_STANDBY, &e, NULL, NULL);
 }
 
 static bool is_obsolete(const struct sched *sched, const Orlop__Standby *m) {
@@ -84,7 +84,7 @@ static void remove_obsolete_standbys(struct sched *s) {
         e.row = (Orlop__Standby *) (uintptr_t) m;
         e.expected_mod = m->mod;
         e.remove = true;
-        (void) !sched_propose_one(s, ORLOP__ENTRY__WHAT_STANDBY, &e, NULL, NULL);
+        (void) sched_propose_one(s, ORLOP__ENTRY__WHAT_STANDBY, &e, NULL, NULL);
     }
 }
 
@@ -145,7 +145,7 @@ static void fail_over_if_due(struct sched *s, const struct standby *b, struct st
     begin.request = &id;
     log_info("standby.failover", "app=%s service=%s from=%s to=%s", t->app, t->service,
              b->row->primary, t->node);
-    (void) !sched_propose_one(s, ORLOP__ENTRY__WHAT_SWAP_BEGIN, &begin, NULL, NULL);
+    (void) sched_propose_one(s, ORLOP__ENTRY__WHAT_SWAP_BEGIN, &begin, NULL, NULL);
 }
 
 /* --- copies ---------------------------------------------------------------------------------- */

@@ -53,8 +53,7 @@ static void release_capture(struct salvage_op *o) {
     o->holds_gc = false;
 }
 
-static int end_salvage(struct operation *op) {
-    (void) op;
+static int end_salvage(struct operation *) {
     return OP_DONE;
 }
 
@@ -79,8 +78,7 @@ static int propose_volume_record_removal(struct operation *op) {
     return op_propose(op, ORLOP__ENTRY__WHAT_VOLUME, &e, end_salvage);
 }
 
-static void on_volume_deleted(void *ctx, const struct node_call *call, const struct err *err) {
-    (void) call;
+static void on_volume_deleted(void *ctx, const struct node_call *, const struct err *err) {
     op_resume(ctx, err->code == -ENOENT ? &(struct err){0} : err);
 }
 

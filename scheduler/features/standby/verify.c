@@ -19,10 +19,9 @@ static void postpone_after_slow_check(struct standby_verification *v) {
 }
 
 /* Any other error says nothing about the copy. */
-static void on_verified(void *ctx, const struct node_call *call, const struct err *err) {
+static void on_verified(void *ctx, const struct node_call *, const struct err *err) {
     struct standby_tracker *t = ctx;
     struct standby_verification *v = &t->verification;
-    (void) call;
     postpone_after_slow_check(v);
     if (err->code == 0) v->defect = *err;
     if (err->code != -ENODATA && err->code != -EUCLEAN) return;

@@ -70,10 +70,9 @@ static int describe_status(const struct sched *s, struct arena *a, Orlop__Syslog
     return 0;
 }
 
-static void syslog_status(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+static void syslog_status(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *) {
     Orlop__SyslogStatus status = ORLOP__SYSLOG_STATUS__INIT;
     struct arena a;
-    (void) req;
     arena_init(&a, STATUS_BUDGET);
     int r = s->state.syslog ? describe_status(s, &a, &status) : 0;
     if (r < 0)
@@ -99,8 +98,7 @@ static uint64_t view_version(const struct state *s) {
     return s->syslog_idx;
 }
 
-static int view_node(const struct node *node, struct arena *a, Orlop__Wanted *out) {
-    (void) a;
+static int view_node(const struct node *node, struct arena *, Orlop__Wanted *out) {
     out->syslog = node->state->syslog;
     return 0;
 }

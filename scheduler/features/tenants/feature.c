@@ -115,9 +115,8 @@ static void list_tenants(struct sched *s, struct bus_stream *stream, const Proto
     arena_fini(&a);
 }
 
-static int admit_images(const struct sched *s, const Orlop__App *app, char *const *only,
+static int admit_images(const struct sched *, const Orlop__App *app, char *const *only,
                         size_t n_only, struct err *why) {
-    (void) s;
     return tenants_check_images_pinned(app, only, n_only, why);
 }
 
@@ -155,15 +154,13 @@ static bool has_locked_tenant(const struct state *s) {
 }
 
 /* Ends the sessions that were open before a lock, such as `exec` and `logs --follow`. */
-static void close_streams_of_locked_tenants(struct sched *s, bool may_plan) {
-    (void) may_plan;
+static void close_streams_of_locked_tenants(struct sched *s, bool) {
     if (s->bus && has_locked_tenant(&s->state))
         bus_check_askers(s->bus, check_client_tenant_unlocked, &s->state);
 }
 
-static int add_tenant_limits_to_task(const struct task *t, struct arena *a, Orlop__TaskSpec *out) {
+static int add_tenant_limits_to_task(const struct task *t, struct arena *, Orlop__TaskSpec *out) {
     const Orlop__Tenant *tenant = state_tenant(t->service->app->state, t->spec->app->tenant);
-    (void) a;
     if (!tenant) return 0;
     out->device_bytes = tenant->device_bytes;
     out->id_range = tenant->id_range;

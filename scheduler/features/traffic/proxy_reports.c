@@ -7,9 +7,8 @@
 
 enum { REPORT_BYTES = 16 << 20, REPORT_TIMEOUT_MS = 10000 };
 
-static void on_report(void *ctx, struct node_call *call, const void *message) {
+static void on_report(void *ctx, struct node_call *, const void *message) {
     struct proxy_report *n = ctx;
-    (void) call;
     if (!message) return;
     arena_fini(&n->arena);
     arena_init(&n->arena, REPORT_BYTES);

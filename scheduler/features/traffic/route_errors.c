@@ -49,10 +49,9 @@ void route_errors_stop(struct sched *s) {
     e->ticks = 0;
 }
 
-void route_errors_tick(struct sched *s, bool may_plan) {
+void route_errors_tick(struct sched *s, bool) {
     struct route_errors *e = feature_data(s, &traffic_feature);
     const unsigned phase = e->ticks++ % POLL_TICKS;
-    (void) may_plan;
     if (!s->ready)
         route_errors_stop(s);
     else if (phase == 0)

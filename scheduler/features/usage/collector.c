@@ -24,9 +24,8 @@ enum {
 
 /* --- reservations --- */
 
-static void on_reservations_applied(void *ctx, int status, uint64_t idx) {
+static void on_reservations_applied(void *ctx, int status, uint64_t) {
     struct usage_collector *c = ctx;
-    (void) idx;
     c->proposing = false;
     if (status < 0) c->scanned_idx = 0;
 }
@@ -105,11 +104,10 @@ static void on_usage_report(void *ctx, struct node_call *call, const void *messa
     cursor.node = call->node;
     cursor.report = p->cursor;
     change.cursor = &cursor;
-    (void) !sched_propose_one(p->sched, ORLOP__ENTRY__WHAT_USAGE, &change, NULL, NULL);
+    (void) sched_propose_one(p->sched, ORLOP__ENTRY__WHAT_USAGE, &change, NULL, NULL);
 }
 
-static void on_poll_done(void *ctx, const struct node_call *call, const struct err *err) {
-    (void) call;
+static void on_poll_done(void *ctx, const struct node_call *, const struct err *err) {
     ((struct usage_poll *) ctx)->failed = err->code != 0;
 }
 
@@ -166,9 +164,8 @@ void usage_collector_stop(struct sched *s) {
     c->scanned_idx = c->position = 0;
 }
 
-void usage_collector_tick(struct sched *s, bool may_plan) {
+void usage_collector_tick(struct sched *s, bool) {
     struct usage_collector *c = feature_data(s, &usage_feature);
-    (void) may_plan;
     if (!s->ready || s->restoring ||
         (!map_len(&s->state.tenants) && !map_len(&s->state.usage_accounts))) {
         usage_collector_stop(s);

@@ -278,7 +278,7 @@ static void remove_clone(struct sched *s, const struct app *a) {
     q.request = &id;
     q.app = a->name;
     q.volumes = q.leave_networks = true;
-    (void) !sched_propose_one(s, ORLOP__ENTRY__WHAT_APP_REMOVE, &q, NULL, NULL);
+    (void) sched_propose_one(s, ORLOP__ENTRY__WHAT_APP_REMOVE, &q, NULL, NULL);
 }
 
 static bool is_verify_due(const struct app *a, const Orlop__SnapshotPolicy *p, int64_t now_s) {

@@ -31,13 +31,12 @@ static void webhook_add(struct sched *s, struct bus_stream *stream, const Protob
     api__write(s, stream, ORLOP__ENTRY__WHAT_WEBHOOK_ADD, req, r->request);
 }
 
-static void webhook_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+static void webhook_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *) {
     static char standard[] = "standard";
     Orlop__WebhookInfo infos[WEBHOOKS_MAX], *list[WEBHOOKS_MAX];
     Orlop__WebhookListAnswer m = ORLOP__WEBHOOK_LIST_ANSWER__INIT;
     char hosts[WEBHOOKS_MAX][280];
     const char *name;
-    (void) req;
     m.webhooks = list;
     for (size_t i = 0, n = 0; map_next(&s->state.webhooks, &i, &name, NULL); n++) {
         const Orlop__StoredWebhook *w = webhooks_find(&s->state, name);
@@ -63,8 +62,7 @@ static void start(struct sched *s) {
     notifier_start(feature_data(s, &webhooks_feature), s);
 }
 
-static void tick(struct sched *s, bool may_plan) {
-    (void) may_plan;
+static void tick(struct sched *s, bool) {
     notifier_tick(feature_data(s, &webhooks_feature));
 }
 

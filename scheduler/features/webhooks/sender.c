@@ -32,10 +32,9 @@ void sender_end(struct sender *s) {
 }
 
 /* The helper has parsed an untrusted response, so its error text is terminated and sanitized. */
-static void on_helper_result(uv_poll_t *poll, int status, int events) {
+static void on_helper_result(uv_poll_t *poll, int status, int) {
     struct sender *s = poll->data;
     struct webhook_result r;
-    (void) events;
     ssize_t n = recv(s->process.control, &r, sizeof r, MSG_DONTWAIT | MSG_TRUNC);
     if (n < 0 && errno == EAGAIN && status == 0) return;
     bool whole = n == (ssize_t) sizeof r;

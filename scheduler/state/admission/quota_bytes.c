@@ -126,9 +126,8 @@ enum {
  * that on the event loop, so this many hashed bytes count as one byte of memory. */
 enum { HASHED_FOR_ONE = 8 };
 
-static size_t spec_memory_bytes(const struct state *s, const struct spec *p) {
+static size_t spec_memory_bytes(const struct state *, const struct spec *p) {
     size_t hashed = p->hashed_bytes / HASHED_FOR_ONE;
-    (void) s;
     return hashed > p->arena.used ? hashed : p->arena.used;
 }
 

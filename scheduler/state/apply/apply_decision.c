@@ -55,8 +55,7 @@ static void end_trial(struct service *svc) {
 }
 
 /* A service that is unchanged by the candidate can have other networks or volumes in the interim manifest. */
-static int accept_service(const struct install *how, const struct service_change *c) {
-    (void) how;
+static int accept_service(const struct install *, const struct service_change *c) {
     if (!c->def || c->edited) update_clear(c->svc);
     return c->edited;
 }

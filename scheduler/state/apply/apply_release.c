@@ -328,9 +328,7 @@ static int scale_candidate(struct app *a, const Orlop__AppScaleRequest *r) {
     return e < 0 ? -ENOMEM : 0;
 }
 
-static int keep_service(const struct install *how, const struct service_change *c) {
-    (void) how;
-    (void) c;
+static int keep_service(const struct install *, const struct service_change *) {
     return 0;
 }
 

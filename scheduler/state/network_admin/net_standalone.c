@@ -89,8 +89,7 @@ static int check_users(const struct state *s, const struct network *n, size_t *r
     return 0;
 }
 
-static bool is_not_retired(const struct state *s, const struct service *svc, uint32_t network) {
-    (void) svc;
+static bool is_not_retired(const struct state *s, const struct service *, uint32_t network) {
     return !state_network(s, network)->retired;
 }
 

@@ -62,7 +62,7 @@ static void reorder_like(struct repeated l, struct repeated old,
         struct entry *e = map_get(&first, key_text(old.v[i], key));
         if (!e || !e->m) continue;
         l.v[done++] = steal_ptr(&e->m);
-        if (e->next) (void) !map_set(&first, key_text(old.v[i], key), e->next); /* cannot fail */
+        if (e->next) (void) map_set(&first, key_text(old.v[i], key), e->next); /* cannot fail */
     }
     for (size_t k = 0; !r && k < l.n; k++)
         if (all[k].m) l.v[done++] = all[k].m;

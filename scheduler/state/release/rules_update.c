@@ -216,8 +216,7 @@ int rule_may_drain(const struct state *s, const struct task *t, bool alone, stru
     return stays == o ? 0 : err_say(why, -EBUSY, "task %s must keep running for now", t->id);
 }
 
-int rule_may_stop(const struct state *s, const struct task *t, struct err *why) {
-    (void) s;
+int rule_may_stop(const struct state *, const struct task *t, struct err *why) {
     if (t->want == ORLOP__WANT__WANT_STOP)
         return err_say(why, -ECANCELED, "task %s is stopping", t->id);
     if (rule_final(t) && !t->holds) return err_say(why, -ECANCELED, "task %s has ended", t->id);

@@ -50,8 +50,7 @@ void service_parts_use_data(struct draft *d, Orlop__Service *def, const struct s
 
 /* --- code ------------------------------------------------------------------------------------ */
 
-static bool is_not_image(const Orlop__Service *def, const Orlop__Mount *m) {
-    (void) def;
+static bool is_not_image(const Orlop__Service *, const Orlop__Mount *m) {
     return m->kind != ORLOP__MOUNT__KIND__IMAGE;
 }
 

@@ -59,9 +59,7 @@ static void try_all(const char *folder, mode_t type) {
     if (d) (void) closedir(d);
 }
 
-int attack_devices(int argc, char **argv) {
-    (void) argc;
-    (void) argv;
+int attack_devices(int, char **) {
     try_all("/sys/dev/block", S_IFBLK);
     try_all("/sys/dev/char", S_IFCHR);
     if (!tried) puts("no node can be made"); /* which is not what this is about */

@@ -9,9 +9,8 @@
 
 #include "attack.h"
 
-int attack_pipes(int argc, char **argv) {
+int attack_pipes(int, char **) {
     int sockets[2], ends[2];
-    (void) argc, (void) argv;
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, sockets) < 0 ||
         pipe2(ends, O_CLOEXEC) < 0 || write(sockets[0], "ab", 2) != 2)
         return 2;

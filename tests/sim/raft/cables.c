@@ -139,9 +139,8 @@ static void arrive(void *arg) {
     loop_turn();
 }
 
-int bus_request_pb(struct bus_conn *c, uint32_t method, const ProtobufCMessage *m,
+int bus_request_pb(struct bus_conn *c, uint32_t, const ProtobufCMessage *,
                    const struct bus_stream_ops *ops, void *ctx, struct bus_stream **ret) {
-    (void) method, (void) m;
     if (!c->up) return -ENOTCONN;
     struct pipe *p = world_alloc(sizeof *p);
     *p = (struct pipe){
@@ -158,12 +157,10 @@ void bus_stream_accept(struct bus_stream *s, const struct bus_stream_ops *ops, v
     s->ctx = ctx;
 }
 
-void bus_stream_urgent(struct bus_stream *s) {
-    (void) s;
+void bus_stream_urgent(struct bus_stream *) {
 }
 
-bool bus_may_send(struct bus_stream *s, size_t len) {
-    (void) len;
+bool bus_may_send(struct bus_stream *s, size_t) {
     s->pipe->wants_writable = s->pipe->bytes >= WINDOW;
     return !s->pipe->wants_writable;
 }

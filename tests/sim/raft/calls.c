@@ -81,8 +81,7 @@ static int new_fd(struct inode *f) {
 
 /* --- names ----------------------------------------------------------------------------------- */
 
-WRAP(int, mkdirat, int dirfd, const char *path, mode_t mode) {
-    (void) dirfd, (void) path, (void) mode;
+WRAP(int, mkdirat, int, const char *, mode_t) {
     return fail(EEXIST);
 }
 
@@ -108,8 +107,7 @@ WRAP(int, close, int fd) {
     return 0;
 }
 
-WRAP(int, faccessat, int dirfd, const char *name, int mode, int flags) {
-    (void) dirfd, (void) mode, (void) flags;
+WRAP(int, faccessat, int, const char *name, int, int) {
     return disk_find(name) ? 0 : fail(ENOENT);
 }
 
@@ -120,19 +118,16 @@ static int relink(const char *from, const char *to, bool move) {
     return 0;
 }
 
-WRAP(int, renameat, int from_fd, const char *from, int to_fd, const char *to) {
-    (void) from_fd, (void) to_fd;
+WRAP(int, renameat, int, const char *from, int, const char *to) {
     chaos_rare_call(40);
     return relink(from, to, true);
 }
 
-WRAP(int, linkat, int from_fd, const char *from, int to_fd, const char *to, int flags) {
-    (void) from_fd, (void) to_fd, (void) flags;
+WRAP(int, linkat, int, const char *from, int, const char *to, int) {
     return disk_find(to) ? fail(EEXIST) : relink(from, to, false);
 }
 
-WRAP(int, unlinkat, int dirfd, const char *name, int flags) {
-    (void) dirfd, (void) flags;
+WRAP(int, unlinkat, int, const char *name, int) {
     return relink(name, NULL, true);
 }
 
@@ -245,8 +240,7 @@ WRAP(int, fstat, int fd, struct stat *st) {
     return 0;
 }
 
-WRAP(int, fstatvfs, int fd, struct statvfs *v) {
-    (void) fd;
+WRAP(int, fstatvfs, int, struct statvfs *v) {
     *v = (struct statvfs){.f_frsize = PAGE, .f_bavail = disk_free() / PAGE};
     return 0;
 }
@@ -257,8 +251,7 @@ WRAP(pid_t, gettid, void) {
     return 1;
 }
 
-WRAP(int, setpriority, int which, id_t who, int nice) {
-    (void) which, (void) who, (void) nice;
+WRAP(int, setpriority, int, id_t, int) {
     return 0;
 }
 

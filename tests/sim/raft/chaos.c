@@ -229,9 +229,8 @@ static void (*const faults[])(void) = {
     cut_one_way, break_one, stand_still,   drift,        jump,           jump_all,
     hand_over,   recover,   join_or_leave, join_or_leave};
 
-static void fault(void *arg) {
+static void fault(void *) {
     unsigned kind;
-    (void) arg;
     if (!sim.chaos) return;
     do kind = sim_below(array_len(faults));
     while (!(chaos.kinds >> kind & 1));
@@ -250,8 +249,7 @@ void chaos_leader_acts(void) {
         sim_after_us(SIM_WORLD, sim_delay_us(0, 100 * MS), hunt, NULL);
 }
 
-static void aftershock(void *arg) {
-    (void) arg;
+static void aftershock(void *) {
     if (sim.chaos && here->id) cut_power();
 }
 

@@ -51,15 +51,13 @@ void clock_drift(unsigned percent) {
     this_loop->percent = percent;
 }
 
-WRAP(int, clock_gettime, clockid_t id, struct timespec *ts) {
+WRAP(int, clock_gettime, clockid_t, struct timespec *ts) {
     int64_t us = clock_now_us();
-    (void) id;
     *ts = (struct timespec){.tv_sec = us / SECOND, .tv_nsec = us % SECOND * 1000};
     return 0;
 }
 
-uint64_t uv_now(const uv_loop_t *loop) {
-    (void) loop;
+uint64_t uv_now(const uv_loop_t *) {
     return (uint64_t) clock_now_us() / MS;
 }
 
@@ -72,9 +70,8 @@ static void turn_soon(int64_t us) {
     this_loop->turn_is_due = true;
 }
 
-static void next_turn(void *arg) {
+static void next_turn(void *) {
     struct loop *l = this_loop;
-    (void) arg;
     l->turn_is_due = false;
     if (l->idle) l->idle->idle_cb(l->idle);
     if (l->check) l->check->check_cb(l->check);
@@ -90,8 +87,7 @@ void loop_turn(void) {
         l->check->check_cb(l->check);
 }
 
-int uv_idle_init(uv_loop_t *loop, uv_idle_t *h) {
-    (void) loop;
+int uv_idle_init(uv_loop_t *, uv_idle_t *h) {
     h->type = UV_IDLE;
     return 0;
 }
@@ -104,14 +100,12 @@ int uv_idle_start(uv_idle_t *h, uv_idle_cb cb) {
     return 0;
 }
 
-int uv_idle_stop(uv_idle_t *h) {
-    (void) h;
+int uv_idle_stop(uv_idle_t *) {
     this_loop->idle = NULL;
     return 0;
 }
 
-int uv_check_init(uv_loop_t *loop, uv_check_t *h) {
-    (void) loop;
+int uv_check_init(uv_loop_t *, uv_check_t *h) {
     h->type = UV_CHECK;
     return 0;
 }
@@ -122,12 +116,10 @@ int uv_check_start(uv_check_t *h, uv_check_cb cb) {
     return 0;
 }
 
-void uv_unref(uv_handle_t *h) {
-    (void) h;
+void uv_unref(uv_handle_t *) {
 }
 
-int uv_timer_init(uv_loop_t *loop, uv_timer_t *t) {
-    (void) loop;
+int uv_timer_init(uv_loop_t *, uv_timer_t *t) {
     t->type = UV_TIMER;
     return 0;
 }
@@ -171,9 +163,8 @@ struct work_thread {
     void *ctx;
 };
 
-int work_thread_new(uv_loop_t *loop, work_thread_cb run, work_thread_cb after, void *ctx,
+int work_thread_new(uv_loop_t *, work_thread_cb run, work_thread_cb after, void *ctx,
                     struct work_thread **ret) {
-    (void) loop;
     *ret = mem_zalloc(sizeof **ret);
     **ret = (struct work_thread){run, after, ctx};
     return 0;

@@ -90,23 +90,19 @@ static void on_crash(int signum) {
 
 /* --- C-Raft's memory goes with its process, too ------------------------------------------------ */
 
-static void *heap_malloc(void *ctx, size_t n) {
-    (void) ctx;
+static void *heap_malloc(void *, size_t n) {
     return mem_zalloc(n); /* what it reads without having written must not depend on earlier runs */
 }
 
-static void heap_free(void *ctx, void *p) {
-    (void) ctx;
+static void heap_free(void *, void *p) {
     mem_free(p);
 }
 
-static void *heap_calloc(void *ctx, size_t n, size_t size) {
-    (void) ctx;
+static void *heap_calloc(void *, size_t n, size_t size) {
     return mem_array(n, size);
 }
 
-static void *heap_realloc(void *ctx, void *p, size_t n) {
-    (void) ctx;
+static void *heap_realloc(void *, void *p, size_t n) {
     return mem_resize(p, n, 1);
 }
 

@@ -24,17 +24,15 @@ static uint8_t filling(uint32_t write) {
     return (uint8_t) (write % 255 + 1);
 }
 
-static void apply(void *ctx, uint64_t idx, const uint8_t *data, size_t len) {
+static void apply(void *, uint64_t idx, const uint8_t *data, size_t len) {
     uint32_t write = 0;
-    (void) ctx;
     if (len >= sizeof write) memcpy(&write, data, sizeof write);
     for (size_t i = sizeof write; i < len; i++)
         if (data[i] != filling(write)) write = 0;
     check_applied(idx, write);
 }
 
-static int snapshot(void *ctx, uint8_t **ret, size_t *ret_len) {
-    (void) ctx;
+static int snapshot(void *, uint8_t **ret, size_t *ret_len) {
     sim_trace("takes a snapshot behind %llu", (unsigned long long) here->tally.idx);
     *ret_len = sizeof here->tally + chaos_snapshot_bytes;
     *ret = mem_alloc(*ret_len);
@@ -43,8 +41,7 @@ static int snapshot(void *ctx, uint8_t **ret, size_t *ret_len) {
     return 0;
 }
 
-static int restore(void *ctx, uint64_t idx, const uint8_t *data, size_t len) {
-    (void) ctx;
+static int restore(void *, uint64_t idx, const uint8_t *data, size_t len) {
     if (len != sizeof here->tally + chaos_snapshot_bytes ||
         (chaos_snapshot_bytes && data[len - 1] != 1))
         sim_violated("R3 all apply the same", "snapshot %llu is damaged", (unsigned long long) idx);
@@ -82,7 +79,7 @@ static void on_confirmed(void *ctx, int status) {
 
 void member_read(void) {
     void *known = (void *) (uintptr_t) check_acknowledged(); /* NOLINT(performance-no-int-to-ptr) */
-    if (here->ready) (void) !store_confirm_leadership(here->store, on_confirmed, known);
+    if (here->ready) (void) store_confirm_leadership(here->store, on_confirmed, known);
 }
 
 static void write_first(void *arg);
@@ -95,14 +92,12 @@ static void on_first_written(void *ctx, int status, uint64_t idx) {
     if (here->ready && store_is_recovering(here->store)) store_finish_recovery(here->store);
 }
 
-static void write_first(void *arg) {
-    (void) arg;
+static void write_first(void *) {
     if (here->store && !here->ready && store_is_leader(here->store))
         propose(true, sizeof(uint32_t), on_first_written);
 }
 
-static void leading(void *ctx, bool now, uint64_t term) {
-    (void) ctx;
+static void leading(void *, bool now, uint64_t term) {
     sim_trace("%s in term %llu", now ? "leads" : "leads no more", (unsigned long long) term);
     here->ready = false;
     if (!now || !here->store) return;
@@ -150,8 +145,7 @@ bool member_is_arranged(void) {
     return !v.changing && !next_change(&id);
 }
 
-static void on_changed(void *ctx, int status) {
-    (void) ctx;
+static void on_changed(void *, int status) {
     sim_trace("the change has ended with %d", status);
     if (status == 0) member_arrange();
 }
@@ -164,8 +158,7 @@ static bool is_heard(uint64_t id) {
     return false;
 }
 
-static void on_handed_over(void *ctx) {
-    (void) ctx;
+static void on_handed_over(void *) {
 }
 
 void member_hand_over(void) {
@@ -196,12 +189,11 @@ static void refused(const struct err *err) {
     member_die(false);
 }
 
-static void start(void *arg) {
+static void start(void *) {
     static const struct store_ops ops = {apply, snapshot, restore, leading};
     static uv_loop_t loop;
     struct err err = {0};
     struct store *store = NULL;
-    (void) arg;
     if (!here->id || SIM_PROCESS(SIM_SCHED)->up) return;
     SIM_PROCESS(SIM_SCHED)->up = true;
     sim_trace("starts");
@@ -240,8 +232,7 @@ void member_die(bool power) {
     member_start_after(sim_delay_us(20 * MS, 1500 * MS));
 }
 
-static void end(void *arg) {
-    (void) arg;
+static void end(void *) {
     member_die(false);
 }
 

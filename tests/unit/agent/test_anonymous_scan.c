@@ -31,9 +31,8 @@ static bool unchanged(void) {
     return anonymous_volumes_are_unchanged("anon", &(struct anonymous_scan){0});
 }
 
-static int setup(void **state) {
+static int setup(void **) {
     const struct timespec built[2] = {{.tv_sec = 1000}, {.tv_sec = 1000}};
-    (void) state;
     snprintf(dir, sizeof dir, "/tmp/orlop-anonymous-XXXXXX");
     assert_non_null(mkdtemp(dir));
     assert_int_equal(chdir(dir), 0);
@@ -49,13 +48,11 @@ static int setup(void **state) {
     return 0;
 }
 
-static int teardown(void **state) {
-    (void) state;
+static int teardown(void **) {
     return chdir("/") < 0 ? -1 : fd_remove_tree(AT_FDCWD, dir);
 }
 
-static void test_a_new_file_is_data_until_it_is_deleted(void **state) {
-    (void) state;
+static void test_a_new_file_is_data_until_it_is_deleted(void **) {
     put(EMPTY "new", "");
     assert_false(unchanged());
     assert_int_equal(rename(EMPTY "new", FILLED "sub/new"), 0);
@@ -64,43 +61,37 @@ static void test_a_new_file_is_data_until_it_is_deleted(void **state) {
     assert_true(unchanged());
 }
 
-static void test_an_overwrite_of_the_same_size_is_data(void **state) {
-    (void) state;
+static void test_an_overwrite_of_the_same_size_is_data(void **) {
     put(FILLED "sub/b", "TWO");
     assert_false(unchanged());
 }
 
-static void test_a_rename_or_deletion_is_data(void **state) {
-    (void) state;
+static void test_a_rename_or_deletion_is_data(void **) {
     assert_int_equal(rename(FILLED "sub/b", FILLED "b"), 0);
     assert_false(unchanged());
     assert_int_equal(unlink(FILLED "b"), 0);
     assert_false(unchanged());
 }
 
-static void test_directories_fifos_and_modes_are_not_data(void **state) {
-    (void) state;
+static void test_directories_fifos_and_modes_are_not_data(void **) {
     assert_int_equal(mkdir(EMPTY "cache", 0700), 0);
     assert_int_equal(mkfifo(EMPTY "cache/fifo", 0600), 0);
     assert_int_equal(chmod(FILLED "a", 0600), 0);
     assert_true(unchanged());
 }
 
-static void test_files_from_an_older_agent_are_data(void **state) {
-    (void) state;
+static void test_files_from_an_older_agent_are_data(void **) {
     assert_int_equal(unlink("anon/filled/initial"), 0);
     assert_false(unchanged());
 }
 
-static void test_a_disk_image_is_data(void **state) {
-    (void) state;
+static void test_a_disk_image_is_data(void **) {
     put("anon/empty/disk", "");
     assert_false(unchanged());
 }
 
-static void test_a_tree_beyond_the_limit_is_data(void **state) {
+static void test_a_tree_beyond_the_limit_is_data(void **) {
     char path[256] = EMPTY;
-    (void) state;
     for (int i = 0; i < ANONYMOUS_DEPTH_MAX; i++) memcpy(path + strlen(path), "d/", 3);
     assert_int_equal(fd_mkdirs(AT_FDCWD, path, 0700), 0);
     assert_false(unchanged());

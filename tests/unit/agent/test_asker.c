@@ -10,8 +10,7 @@
 #include "agent/store/store.h"
 #include "proto/base/mem.h"
 
-static void test_a_tenants_nameserver_is_one_that_it_reaches(void **state) {
-    (void) state;
+static void test_a_tenants_nameserver_is_one_that_it_reaches(void **) {
     static const struct {
         const char *app, *server;
         size_t n;
@@ -64,8 +63,7 @@ static void test_a_tenants_nameserver_is_one_that_it_reaches(void **state) {
 }
 
 /* Who shares its network may run for a day longer, and is its tenant's all that time. */
-static void test_a_task_that_has_ended_has_its_address_until_it_is_gone(void **state) {
-    (void) state;
+static void test_a_task_that_has_ended_has_its_address_until_it_is_gone(void **) {
     Orlop__TaskAddress own = ORLOP__TASK_ADDRESS__INIT, *addresses[] = {&own};
     Orlop__TaskSpec spec = ORLOP__TASK_SPEC__INIT;
     Orlop__TaskStatus end = ORLOP__TASK_STATUS__INIT;
@@ -82,8 +80,7 @@ static void test_a_task_that_has_ended_has_its_address_until_it_is_gone(void **s
     map_fini(&tasks);
 }
 
-static void test_who_asks_again_is_not_searched_for(void **state) {
-    (void) state;
+static void test_who_asks_again_is_not_searched_for(void **) {
     Orlop__TaskAddress own = ORLOP__TASK_ADDRESS__INIT, *addresses[] = {&own};
     Orlop__TaskSpec spec = ORLOP__TASK_SPEC__INIT, other = ORLOP__TASK_SPEC__INIT;
     struct astore_task before = {.spec = &other}, t = {.spec = &spec};

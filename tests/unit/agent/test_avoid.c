@@ -14,15 +14,11 @@
 enum { NODES = 3 };
 static Orlop__ViewNetwork network = ORLOP__VIEW_NETWORK__INIT;
 
-const Orlop__ViewNetwork *desired_net_find_network(const struct astore *s, uint32_t id) {
-    (void) s;
-    (void) id;
+const Orlop__ViewNetwork *desired_net_find_network(const struct astore *, uint32_t) {
     return &network;
 }
 
-struct astore_task *astore_task(const struct astore *s, const char *id) {
-    (void) s;
-    (void) id;
+struct astore_task *astore_task(const struct astore *, const char *) {
     return NULL;
 }
 
@@ -69,21 +65,18 @@ static const char *shares(const char *roles, const char *failed, bool routes) {
     return result;
 }
 
-static void test_unreachable_canary_gets_no_requests(void **state) {
-    (void) state;
+static void test_unreachable_canary_gets_no_requests(void **) {
     assert_string_equal(shares("sss", "-x-", true), "101");
     assert_string_equal(shares("ooc", "--x", true), "110");
 }
 
-static void test_reachable_replicas_keep_the_share(void **state) {
-    (void) state;
+static void test_reachable_replicas_keep_the_share(void **) {
     assert_string_equal(shares("occ", "---", true), "811");
     assert_string_equal(shares("occ", "-x-", true), "401");
     assert_string_equal(shares("ooc", "x--", true), "041");
 }
 
-static void test_canary_replaces_unreachable_replicas_only_for_routes(void **state) {
-    (void) state;
+static void test_canary_replaces_unreachable_replicas_only_for_routes(void **) {
     assert_string_equal(shares("ooc", "xx-", true), "001");
     assert_string_equal(shares("ooc", "xx-", false), "110");
     assert_string_equal(shares("ooc", "xxx", true), "221");

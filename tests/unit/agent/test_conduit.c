@@ -19,8 +19,7 @@ static int rounds_borne(int64_t patience_ms, int64_t wait_ms, size_t bytes) {
     return n;
 }
 
-static void test_a_trickle_ends_and_a_slow_line_does_not(void **state) {
-    (void) state;
+static void test_a_trickle_ends_and_a_slow_line_does_not(void **) {
     assert_int_equal(rounds_borne(STALL_MS, STALL_MS - 1000, 1), 1);
     assert_int_equal(rounds_borne(STALL_MS, 10000, 10 * STREAM_PIPE_LEAST_BYTES_A_SECOND), ROUNDS);
     /* Speed at first buys no time. */

@@ -32,30 +32,27 @@ int __wrap_net_connections(struct net *net, struct net_connections *v, size_t n,
 int __wrap_net_forget(struct net *net, struct net_connections *v, size_t n, struct err *err);
 void __wrap_core_task_event(struct core *c, enum rec_event_kind kind, const char *task);
 
-int __wrap_clock_gettime(clockid_t clock, struct timespec *ret) {
-    (void) clock;
+int __wrap_clock_gettime(clockid_t, struct timespec *ret) {
     *ret = (struct timespec){.tv_sec = 1, .tv_nsec = w.now_ms * 1000000};
     return 0;
 }
 
-void __wrap_net_thread_queue(struct net_thread *k, struct net_thread_job *j) {
-    (void) k;
+void __wrap_net_thread_queue(struct net_thread *, struct net_thread_job *j) {
     j->run(j, NULL);
     j->after(j);
 }
 
-int __wrap_net_connections(struct net *net, struct net_connections *v, size_t n, struct err *err) {
-    (void) net, (void) v, (void) err;
+int __wrap_net_connections(struct net *net, struct net_connections *, size_t n, struct err *err) {
+    (void) net, (void) err;
     return note_walk("count", n);
 }
 
-int __wrap_net_forget(struct net *net, struct net_connections *v, size_t n, struct err *err) {
-    (void) net, (void) v, (void) err;
+int __wrap_net_forget(struct net *net, struct net_connections *, size_t n, struct err *err) {
+    (void) net, (void) err;
     return note_walk("forget", n);
 }
 
-void __wrap_core_task_event(struct core *c, enum rec_event_kind kind, const char *task) {
-    (void) c;
+void __wrap_core_task_event(struct core *, enum rec_event_kind kind, const char *task) {
     assert_int_equal(kind, REC_EV_DRAINED);
     buf_printf(&w.happened, "%s drained; ", task);
 }
@@ -81,8 +78,7 @@ static void expect(const char *happens) {
     assert_string_equal(buf_str(&w.happened), happens);
 }
 
-static void test_tenants_drains_wait_and_nothing_waits_for_them(void **state) {
-    (void) state;
+static void test_tenants_drains_wait_and_nothing_waits_for_them(void **) {
     assert_int_equal(uv_loop_init(&w.loop), 0);
     w.core.loop = &w.loop;
     buf_init(&w.happened, 1024);

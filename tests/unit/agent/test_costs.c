@@ -51,17 +51,14 @@ bool __wrap_rec__advance(struct rec *r, struct task *t) {
     return __real_rec__advance(r, t);
 }
 
-void __wrap_core_task_event(struct core *c, enum rec_event_kind kind, const char *task) {
-    (void) c, (void) kind, (void) task;
+void __wrap_core_task_event(struct core *, enum rec_event_kind, const char *) {
 }
 
-struct astore_task *__wrap_astore_task(const struct astore *s, const char *id) {
-    (void) s;
+struct astore_task *__wrap_astore_task(const struct astore *, const char *id) {
     return map_get(&w.tables.tasks, id);
 }
 
-int __wrap_cleanup_task(const struct paths *p, const char *task, struct err *err) {
-    (void) p, (void) task;
+int __wrap_cleanup_task(const struct paths *, const char *, struct err *err) {
     return err_set(err, -ENOTCONN, "there is no keeper to be told next");
 }
 
@@ -70,30 +67,26 @@ int __wrap_strcmp(const char *a, const char *b) {
     return __real_strcmp(a, b);
 }
 
-const struct strv *__wrap_astore_volumes_gone(const struct astore *s) {
-    (void) s;
+const struct strv *__wrap_astore_volumes_gone(const struct astore *) {
     return &w.tables.volumes_gone;
 }
 
-int __wrap_cleanup_attempt(const struct paths *p, const char *sandbox, const char *cgroup,
-                           struct err *err) {
-    (void) p, (void) sandbox, (void) cgroup, (void) err;
+int __wrap_cleanup_attempt(const struct paths *, const char *, const char *, struct err *err) {
+    (void) err;
     return 0;
 }
 
-bool __wrap_net_link_exists(const char *name) {
-    (void) name;
+bool __wrap_net_link_exists(const char *) {
     return linked;
 }
 
-int __wrap_net_link_delete(const char *name, struct err *err) {
-    (void) name, (void) err;
+int __wrap_net_link_delete(const char *, struct err *err) {
+    (void) err;
     linked = false;
     return 0;
 }
 
-void __wrap_core_event(struct core *c, const struct rec_event *ev) {
-    (void) c;
+void __wrap_core_event(struct core *, const struct rec_event *ev) {
     cleaned = ev->kind == REC_EV_CLEANED;
 }
 /* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
@@ -104,8 +97,7 @@ static void serve(struct bus_stream *s, const uint8_t *body, size_t len) {
     requests_open(&agent, s, method, body, len);
 }
 
-static int set_up(void **state) {
-    (void) state;
+static int set_up(void **) {
     world_init(&w, 1);
     world_list(&w, NULL, 0);
     agent = (struct agent){.logs = (void *) &agent}; /* it is not about to end */
@@ -116,8 +108,7 @@ static int set_up(void **state) {
     return 0;
 }
 
-static int tear_down(void **state) {
-    (void) state;
+static int tear_down(void **) {
     actions_forget_volumes(&agent);
     world_fini(&w);
     return streams_close();
@@ -134,8 +125,7 @@ static void run_with_volumes(void) {
     agent.core.rec = w.rec; /* borrowed */
 }
 
-static void on_list(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
-    (void) ctx, (void) s;
+static void on_list(void *, struct bus_stream *, const uint8_t *body, size_t len) {
     streams_append(body, len);
 }
 
@@ -150,8 +140,7 @@ static void ask_cheaply(Orlop__Method what, const ProtobufCMessage *q) {
     assert_in_range(compared, 0, EACH * MANY);
 }
 
-static void test_a_question_for_usage_looks_at_its_names_once(void **state) {
-    (void) state;
+static void test_a_question_for_usage_looks_at_its_names_once(void **) {
     Orlop__TaskUsageRequest q = ORLOP__TASK_USAGE_REQUEST__INIT;
     char here[] = "1.1.7", elsewhere[] = "2.1.0", *names[MANY];
     run_with_volumes();
@@ -167,8 +156,7 @@ static void test_a_question_for_usage_looks_at_its_names_once(void **state) {
     orlop__task_usage_answer__free_unpacked(m, NULL);
 }
 
-static void test_a_list_of_volumes_looks_at_the_tasks_once(void **state) {
-    (void) state;
+static void test_a_list_of_volumes_looks_at_the_tasks_once(void **) {
     const Orlop__VolumeListRequest q = ORLOP__VOLUME_LIST_REQUEST__INIT;
     char path[128];
     run_with_volumes();
@@ -187,8 +175,7 @@ static void test_a_list_of_volumes_looks_at_the_tasks_once(void **state) {
     orlop__volume_list_answer__free_unpacked(m, NULL);
 }
 
-static void test_volumes_that_wait_for_their_removal_cost_an_event_little(void **state) {
-    (void) state;
+static void test_volumes_that_wait_for_their_removal_cost_an_event_little(void **) {
     char name[32];
     run_with_volumes();
     for (unsigned i = 0; i < 2 * MANY; i++) { /* in use, then under way */
@@ -204,8 +191,7 @@ static void test_volumes_that_wait_for_their_removal_cost_an_event_little(void *
     }
 }
 
-static void test_who_shares_a_namespace_costs_an_event_little(void **state) {
-    (void) state;
+static void test_who_shares_a_namespace_costs_an_event_little(void **) {
     char id[32], service[32];
     for (unsigned i = 0; i < MANY; i++) {
         snprintf(service, sizeof service, "web%u", i);
@@ -239,8 +225,7 @@ static void run_many_apps(void) {
     compared = 0;
 }
 
-static void test_an_event_visits_only_its_own_app(void **state) {
-    (void) state;
+static void test_an_event_visits_only_its_own_app(void **) {
     run_many_apps();
     world_exited(&w, "1.1.7", 1, 0);
     world_tick(&w, 1);
@@ -248,9 +233,8 @@ static void test_an_event_visits_only_its_own_app(void **state) {
     assert_int_equal(rec_task(&w.rec, "1.2.7")->state, TASK_STOPPING);
 }
 
-static void test_reconnection_and_shutdown_are_linear(void **state) {
+static void test_reconnection_and_shutdown_are_linear(void **) {
     char id[32];
-    (void) state;
     run_many_apps();
     for (unsigned i = 0; i < MANY; i++) {
         snprintf(id, sizeof id, "1.1.%u", i);
@@ -292,8 +276,7 @@ static void run_one_large_app(void) {
     compared = visits = 0;
 }
 
-static void test_an_event_visits_only_its_task_and_those_that_wait_for_it(void **state) {
-    (void) state;
+static void test_an_event_visits_only_its_task_and_those_that_wait_for_it(void **) {
     run_one_large_app();
     world_run(&w,
               &(struct world_task){.id = replica(SIDECAR, 0), .service = "side", .shares = "db"});
@@ -308,8 +291,7 @@ static void test_an_event_visits_only_its_task_and_those_that_wait_for_it(void *
     assert_in_range(visits, 2, EACH); /* the sidecar looks for its owner */
 }
 
-static void test_an_assignment_visits_only_the_tasks_that_it_changes(void **state) {
-    (void) state;
+static void test_an_assignment_visits_only_the_tasks_that_it_changes(void **) {
     run_one_large_app();
     world_run(&w, &(struct world_task){.id = replica(SIDECAR, 0), .service = "side"});
     world_want(&w, &(struct world_task){
@@ -325,8 +307,7 @@ static void exit_and_clean(unsigned service, unsigned i) {
     world_simple(&w, REC_EV_CLEANED, replica(service, i));
 }
 
-static void test_the_shutdown_of_one_large_app_is_linear(void **state) {
-    (void) state;
+static void test_the_shutdown_of_one_large_app_is_linear(void **) {
     run_one_large_app();
     world_simple(&w, REC_EV_HALT, NULL);
     for (unsigned i = 0; i < MANY; i++) {
@@ -341,9 +322,8 @@ static void test_the_shutdown_of_one_large_app_is_linear(void **state) {
 }
 
 /* The tasks get their deadlines in a scrambled order, and every third one exits before its deadline. */
-static void test_a_timer_visits_only_its_task(void **state) {
+static void test_a_timer_visits_only_its_task(void **) {
     enum { STRIDE = 37 }; /* coprime to MANY */
-    (void) state;
     for (unsigned i = 0; i < MANY; i++) {
         unsigned n = i * STRIDE % MANY;
         struct world_task t = {.id = replica(WEB, n), .service = "web"};
@@ -379,8 +359,7 @@ static void drain_many(void) {
     }
 }
 
-static void test_who_drain_look_at_the_services_once(void **state) {
-    (void) state;
+static void test_who_drain_look_at_the_services_once(void **) {
     char service[32];
     drain_many();
     for (unsigned i = 0; i < MANY; i++) {
@@ -402,13 +381,11 @@ static void drain_at_once(void *ctx, const struct rec_action *a) {
     __real_core_event(ctx, &(struct rec_event){.kind = REC_EV_DRAINED, .task = a->task->id});
 }
 
-static void ignore(void *ctx) {
-    (void) ctx;
+static void ignore(void *) {
 }
 
 /* A look at all for each answer takes so long that those are asked again whose answers wait. */
-static void test_answers_that_come_at_once_cost_one_look_at_all(void **state) {
-    (void) state;
+static void test_answers_that_come_at_once_cost_one_look_at_all(void **) {
     static const struct core_ops ops = {.perform = drain_at_once, .settled = ignore};
     struct core *c = &agent.core;
     w.now_ms = clock_mono_ms() + DEFAULT_DRAIN_MS * 1000; /* no deadline passes */
@@ -446,16 +423,14 @@ static bool link_outlives_cleaning(const char *id, const char *app, uint32_t add
 }
 
 /* Who shares its network makes the halt last for as long as he likes, and its addresses pass on meanwhile. */
-static void test_a_halt_saves_no_time_on_a_tenants_links(void **state) {
-    (void) state;
+static void test_a_halt_saves_no_time_on_a_tenants_links(void **) {
     agent.core.stop = CORE_HALTS;
     assert_true(link_outlives_cleaning("1.1.0", "shop", 7));
     assert_false(link_outlives_cleaning("1.2.0", "acme@shop", 8));
 }
 
 /* `orlop run` leaves thousands, and their image says how much each has. */
-static void test_a_container_that_has_ended_keeps_no_environment(void **state) {
-    (void) state;
+static void test_a_container_that_has_ended_keeps_no_environment(void **) {
     static char variable[] = "KEY=value", *env[] = {variable};
     Orlop__Service own = ORLOP__SERVICE__INIT;
     const struct image_config image = {
@@ -485,8 +460,7 @@ static bool is_idle(void) {
 }
 
 /* It chooses how many files its containers leave. */
-static void test_a_tenants_files_are_removed_by_its_own_threads(void **state) {
-    (void) state;
+static void test_a_tenants_files_are_removed_by_its_own_threads(void **) {
     world_run(&w, &(struct world_task){.id = "1.1.0", .app = "acme@shop", .service = "web"});
     agent.core.rec = w.rec;               /* borrowed */
     rec_task(&w.rec, "1.1.0")->st = NULL; /* as from TASK_DELETING on */
@@ -497,8 +471,7 @@ static void test_a_tenants_files_are_removed_by_its_own_threads(void **state) {
 }
 
 /* A restart queues one job per container in a single turn of the loop. */
-static void test_queueing_a_job_does_not_visit_the_waiting_ones(void **state) {
-    (void) state;
+static void test_queueing_a_job_does_not_visit_the_waiting_ones(void **) {
     compared = 0;
     for (unsigned i = 0; i < MANY; i++)
         core_queue_job(&agent.core, CORE_TASKS, "shop", ignore, NULL, NULL);

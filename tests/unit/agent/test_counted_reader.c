@@ -32,8 +32,7 @@ static struct {
     struct err err;
 } t;
 
-static int set_up(void **state) {
-    (void) state;
+static int set_up(void **) {
     memset(&t, 0, sizeof t);
     snprintf(t.dir, sizeof t.dir, "/tmp/orlop-counted-XXXXXX");
     assert_non_null(mkdtemp(t.dir));
@@ -41,13 +40,11 @@ static int set_up(void **state) {
     return log_writer_open(&t.sink, t.dir, SINK_BYTES_MIN, FILES, &t.err);
 }
 
-static int remove_entry(const char *path, const struct stat *st, int type, struct FTW *at) {
-    (void) st, (void) type, (void) at;
+static int remove_entry(const char *path, const struct stat *, int, struct FTW *) {
     return remove(path);
 }
 
-static int tear_down(void **state) {
-    (void) state;
+static int tear_down(void **) {
     counted_reader_free(t.reader);
     log_writer_close(&t.sink);
     close(t.pipe[0]);
@@ -89,8 +86,7 @@ static void count_ahead(void) {
     counted_reader_trim(t.reader);
 }
 
-static void test_drops_are_counted_exactly_at_any_reading_speed(void **state) {
-    (void) state;
+static void test_drops_are_counted_exactly_at_any_reading_speed(void **) {
     unsigned seed = 1;
     open_reader(0);
     for (int i = 0; i < 400; i++) {
@@ -105,8 +101,7 @@ static void test_drops_are_counted_exactly_at_any_reading_speed(void **state) {
 }
 
 /* A buffered writer never ends a write at a newline, so every log file starts within a line. */
-static void test_a_line_that_lost_its_start_is_dropped(void **state) {
-    (void) state;
+static void test_a_line_that_lost_its_start_is_dropped(void **) {
     static char block[4096];
     memset(block, '.', sizeof block);
     memcpy(block + 100, "\na line", 7);
@@ -123,8 +118,7 @@ static void test_a_line_that_lost_its_start_is_dropped(void **state) {
     assert_int_equal(t.read + t.drops.lines, t.written);
 }
 
-static void test_drops_show_before_the_reader_resumes(void **state) {
-    (void) state;
+static void test_drops_show_before_the_reader_resumes(void **) {
     open_reader(0);
     for (int i = 0; i < 20; i++) {
         write_lines(100);
@@ -133,8 +127,7 @@ static void test_drops_show_before_the_reader_resumes(void **state) {
     assert_in_range(t.drops.lines, t.written - FILES * FILE_LINES, t.written);
 }
 
-static void test_files_that_the_counter_missed_are_flagged(void **state) {
-    (void) state;
+static void test_files_that_the_counter_missed_are_flagged(void **) {
     open_reader(0);
     write_lines(10);
     count_ahead();
@@ -145,16 +138,14 @@ static void test_files_that_the_counter_missed_are_flagged(void **state) {
     assert_true(t.read + t.drops.lines < t.written);
 }
 
-static void test_files_deleted_before_the_open_are_flagged(void **state) {
-    (void) state;
+static void test_files_deleted_before_the_open_are_flagged(void **) {
     write_lines(2 * FILES * FILE_LINES);
     open_reader(0);
     read_lines(UINT64_MAX);
     assert_true(t.drops.more);
 }
 
-static void test_files_deleted_before_the_start_time_are_no_loss(void **state) {
-    (void) state;
+static void test_files_deleted_before_the_start_time_are_no_loss(void **) {
     write_lines(2 * FILES * FILE_LINES);
     open_reader((int64_t) t.written + 1);
     write_lines(10);

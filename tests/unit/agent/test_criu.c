@@ -25,8 +25,7 @@ static void expect_refusal(char *app, Orlop__Service *s, int code, const char *w
     orlop__service__init(s);
 }
 
-static void test_admit_names_the_obstacle(void **state) {
-    (void) state;
+static void test_admit_names_the_obstacle(void **) {
     Orlop__Service s = ORLOP__SERVICE__INIT;
     assert_int_equal(setenv("PATH", "/nowhere", 1), 0);
     expect_refusal("app", &s, -EOPNOTSUPP, "needs criu, which is not installed");
@@ -57,8 +56,7 @@ static void test_admit_names_the_obstacle(void **state) {
     assert_non_null(strstr(err.text, "driver_opts"));
 }
 
-static void test_other_rights_do_not_get_the_memory(void **state) {
-    (void) state;
+static void test_other_rights_do_not_get_the_memory(void **) {
     char dir[] = "/tmp/orlop-criu-XXXXXX", *caps[] = {"NET_ADMIN"};
     struct err err;
     assert_non_null(mkdtemp(dir));
@@ -87,8 +85,7 @@ static void test_other_rights_do_not_get_the_memory(void **state) {
     assert_int_equal(fd_remove_tree(AT_FDCWD, dir), 0);
 }
 
-static void test_outside_is_all_but_its_own(void **state) {
-    (void) state;
+static void test_outside_is_all_but_its_own(void **) {
     static const char host[] = "1 0 254:0 / / rw - ext4 /dev/vda rw\n"
                                "2 1 0:5 / /proc rw shared:2 - proc proc rw\n"
                                "3 1 0:42 / /run/orlop/private rw - tmpfs orlop-private rw\n";
@@ -110,8 +107,7 @@ static void test_outside_is_all_but_its_own(void **state) {
     strv_fini(&got);
 }
 
-static void test_cause_is_the_first_error_that_counts(void **state) {
-    (void) state;
+static void test_cause_is_the_first_error_that_counts(void **) {
     char log[] = "Error (criu/util.c:1534): rlimit: Can't setup RLIMIT_NOFILE for self: no\n"
                  "some words\n"
                  "  1: Error (criu/files-reg.c:1): Can't open \033[2J\n"

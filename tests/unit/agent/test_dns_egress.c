@@ -51,8 +51,7 @@ static enum dns_access access_of(const char *tenant, const char *service, const 
     return access;
 }
 
-static void test_both_policies_must_allow_a_query(void **state) {
-    (void) state;
+static void test_both_policies_must_allow_a_query(void **) {
     assert_int_equal(access_of("", "", "a.test", false), DNS_ACCESS_ALLOW);
     assert_int_equal(access_of("public:443", "", "a.test", true), DNS_ACCESS_ALLOW);
     assert_int_equal(access_of("public", "a.test", "a.test", true), DNS_ACCESS_HOLD);
@@ -76,8 +75,7 @@ static bool uses_server(const char *tenant, const char *service, const char *ser
     return n == 1;
 }
 
-static void test_name_servers_obey_the_policies(void **state) {
-    (void) state;
+static void test_name_servers_obey_the_policies(void **) {
     assert_true(uses_server("", "", "192.168.0.1"));
     assert_true(uses_server("public", "", "11.0.0.1"));
     assert_true(uses_server("public", "", "10.80.0.9"));
@@ -90,7 +88,7 @@ static void test_name_servers_obey_the_policies(void **state) {
     assert_false(uses_server("a.test", "", "10.80.0.9"));
 }
 
-static void test_addresses_come_from_complete_answer_records(void **state) {
+static void test_addresses_come_from_complete_answer_records(void **) {
     static const char response[] = "\0\1\x81\x80\0\1\0\3\0\0\0\1" /* 3 answers, 1 additional */
                                    "\1x\0\0\1\0\1"                /* the question */
                                    "\xc0\14\0\5\0\1\0\0\0\1\0\4\1y\xc0\14"   /* CNAME of 4 bytes */
@@ -99,7 +97,6 @@ static void test_addresses_come_from_complete_answer_records(void **state) {
                                    "\xc0\14\0\1\0\1\0\0\0\7\0\4\13\0\0\3";
     const struct dns_query q = {.question_len = 7};
     struct dns_addresses a = {.n = 0};
-    (void) state;
     for (size_t n = 1; n < sizeof response; n++) {
         auto_free uint8_t *cut = mem_dup(response, n);
         dns_parse_addresses(cut, n, &q, &a);

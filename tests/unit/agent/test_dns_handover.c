@@ -29,10 +29,9 @@
     _exit(packet_send(ends[0], "", 1, &ends[1], 1) < 0);
 }
 
-static void test_parked_sockets_do_not_count_for_the_agents_user(void **state) {
+static void test_parked_sockets_do_not_count_for_the_agents_user(void **) {
     static int sockets[DEFAULT_NOFILE_SOFT + 2];
     int ends[2], status;
-    (void) state;
     /* The count is shared with all other processes of the real UID, so this test has one of its own. */
     const uid_t own = (uid_t) (1000000 + getpid());
     assert_int_equal(setresuid(own, 0, 0), 0);

@@ -67,14 +67,12 @@ int __wrap_fstatvfs(int fd, struct statvfs *ret) {
     return 0;
 }
 
-static int setup(void **state) {
-    (void) state;
+static int setup(void **) {
     snprintf(top, sizeof top, "/tmp/orlop-fill-XXXXXX");
     return mkdtemp(top) ? chdir(top) : -1;
 }
 
-static int teardown(void **state) {
-    (void) state;
+static int teardown(void **) {
     return chdir("/") < 0 ? -1 : fd_remove_tree(AT_FDCWD, top);
 }
 
@@ -137,8 +135,7 @@ static bool swap_cut(bool was_there, unsigned cut) {
     return r < 0;
 }
 
-static void test_a_swap_that_is_cut_short_goes_on_or_back(void **state) {
-    (void) state;
+static void test_a_swap_that_is_cut_short_goes_on_or_back(void **) {
     put("source", "f", "new");
     capture_source();
     for (int was_there = 0; was_there < 2; was_there++) {
@@ -153,7 +150,7 @@ static void test_a_swap_that_is_cut_short_goes_on_or_back(void **state) {
             for (unsigned back = 1; back <= 3; back++) {
                 (void) swap_cut(was_there, cut);
                 cut_in = back;
-                (void) !restore_dir_undo(&fill, NULL);
+                (void) restore_dir_undo(&fill, NULL);
                 cut_in = 0;
                 for (int again = 0; again < 2; again++)
                     assert_int_equal(restore_dir_undo(&fill, NULL), 0);
@@ -165,9 +162,8 @@ static void test_a_swap_that_is_cut_short_goes_on_or_back(void **state) {
 }
 
 /* A tree may have a setuid program, and the state directory may be open to all. */
-static void test_no_user_of_the_node_reaches_a_volume(void **state) {
+static void test_no_user_of_the_node_reaches_a_volume(void **) {
     struct stat st;
-    (void) state;
     put("source", "f", "new");
     capture_source();
     for (int was_open = 0; was_open < 2; was_open++) {
@@ -177,8 +173,7 @@ static void test_no_user_of_the_node_reaches_a_volume(void **state) {
     }
 }
 
-static void test_what_is_not_staged_replaces_nothing(void **state) {
-    (void) state;
+static void test_what_is_not_staged_replaces_nothing(void **) {
     put("source", "f", "new");
     capture_source();
     for (Orlop__SnapPlace__Kind kind = 1; kind <= ORLOP__SNAP_PLACE__KIND__ROOT; kind++) {
@@ -190,8 +185,7 @@ static void test_what_is_not_staged_replaces_nothing(void **state) {
     }
 }
 
-static void test_staged_again_it_is_the_newer_tree(void **state) {
-    (void) state;
+static void test_staged_again_it_is_the_newer_tree(void **) {
     put("source", "f", "first");
     capture_source();
     begin(ORLOP__SNAP_PLACE__KIND__VOLUME, false);
@@ -204,8 +198,7 @@ static void test_staged_again_it_is_the_newer_tree(void **state) {
     assert_string_equal(text_of("volumes/v/_data/f"), "second");
 }
 
-static void test_a_tree_says_nothing_of_how_it_is_mounted(void **state) {
-    (void) state;
+static void test_a_tree_says_nothing_of_how_it_is_mounted(void **) {
     put("source", "disk", "new");
     put("source", "made", "options");
     capture_source();
@@ -231,8 +224,7 @@ static void test_a_tree_says_nothing_of_how_it_is_mounted(void **state) {
     assert_int_equal(restore_dir_swap(&fill, NULL), -ENODATA);
 }
 
-static void test_a_tenants_tree_is_held_to_its_size(void **state) {
-    (void) state;
+static void test_a_tenants_tree_is_held_to_its_size(void **) {
     put("source", "disk", "12345678");
     capture_source();
     begin(ORLOP__SNAP_PLACE__KIND__VOLUME, true);
@@ -275,8 +267,7 @@ static int stage_anonymous(uint64_t limit_bytes, uint64_t disk_bytes) {
 }
 
 /* The micro-VM has replaced a container, and each clone would get that one's files. */
-static void test_files_beside_anonymous_disks_are_held_to_the_size(void **state) {
-    (void) state;
+static void test_files_beside_anonymous_disks_are_held_to_the_size(void **) {
     put_bytes("source/0123/_data", "f", 3 << 20);
     capture_source();
     assert_int_equal(stage_anonymous(4096, 0), -EDQUOT);
@@ -294,8 +285,7 @@ static int stage_of_tenant(Orlop__SnapPlace__Kind kind, bool machine, uint64_t l
 }
 
 /* An update may make its `size` small before the root is taken. */
-static void test_a_micro_vms_root_has_nothing_beside_its_disk(void **state) {
-    (void) state;
+static void test_a_micro_vms_root_has_nothing_beside_its_disk(void **) {
     put_bytes("source", "disk", 3 << 20);
     assert_int_equal(stage_of_tenant(ORLOP__SNAP_PLACE__KIND__ROOT, true, 8 << 20), 0);
     put_bytes("source/a", "disk", 3 << 20);
@@ -303,13 +293,12 @@ static void test_a_micro_vms_root_has_nothing_beside_its_disk(void **state) {
 }
 
 /* In an imported file a name costs a few bytes; on the disk it may take an inode and a block. */
-static void test_too_many_files_of_a_micro_vm_are_never_made(void **state) {
+static void test_too_many_files_of_a_micro_vm_are_never_made(void **) {
     enum { FOLDERS = 70, NAMES = 1000 };
     static const Orlop__SnapPlace__Kind kinds[] = {ORLOP__SNAP_PLACE__KIND__ANONYMOUS,
                                                    ORLOP__SNAP_PLACE__KIND__VOLUME,
                                                    ORLOP__SNAP_PLACE__KIND__ROOT};
     char name[16];
-    (void) state;
     for (int i = 0; i < FOLDERS; i++) {
         snprintf(name, sizeof name, "source/%d", i);
         put(name, "f", "");
@@ -333,9 +322,8 @@ static void test_too_many_files_of_a_micro_vm_are_never_made(void **state) {
 }
 
 /* No quota would count it. By a second name a container could give it that size later. */
-static void test_a_tenant_brings_no_disk_that_seems_older_than_its_quota(void **state) {
+static void test_a_tenant_brings_no_disk_that_seems_older_than_its_quota(void **) {
     const uint64_t bytes = (uint64_t) DEFAULT_DISK_GIB << 30;
-    (void) state;
     put("source/a/_data", "f", "");
     assert_int_equal(link("source/a/_data/f", "source/a/disk"), 0);
     assert_int_equal(stage_of_tenant(ORLOP__SNAP_PLACE__KIND__ANONYMOUS, true, bytes), -EBADMSG);
@@ -354,8 +342,7 @@ static void test_a_tenant_brings_no_disk_that_seems_older_than_its_quota(void **
 }
 
 /* Clones that never start keep theirs, too. */
-static void test_anonymous_disks_are_not_copied_beyond_the_quota(void **state) {
-    (void) state;
+static void test_anonymous_disks_are_not_copied_beyond_the_quota(void **) {
     put("source/0123", "disk", "x");
     capture_source();
     put_bytes("tasks/1.1.1/" PREPARE_ANONYMOUS "/0123", "disk", 256 << 10);
@@ -364,8 +351,7 @@ static void test_anonymous_disks_are_not_copied_beyond_the_quota(void **state) {
     assert_int_equal(stage_anonymous(4096, 64 << 10), -EDQUOT);
 }
 
-static void test_a_container_is_removed_during_the_swap(void **state) {
-    (void) state;
+static void test_a_container_is_removed_during_the_swap(void **) {
     put("source/0123/_data", "f", "x");
     capture_source();
     begin(ORLOP__SNAP_PLACE__KIND__ANONYMOUS, false);
@@ -376,17 +362,15 @@ static void test_a_container_is_removed_during_the_swap(void **state) {
 
 static const struct snapstore reserved = {.path = "store", .keep_free_bytes = RESERVE_BYTES};
 
-static void test_a_small_quota_is_no_full_disk(void **state) {
-    (void) state;
+static void test_a_small_quota_is_no_full_disk(void **) {
     put_bytes("source", "f", 4 << 20);
     capture_source();
     begin(ORLOP__SNAP_PLACE__KIND__VOLUME, false);
     assert_int_equal(restore_dir_stage(&fill, &reserved, NULL), 0);
 }
 
-static void test_folders_do_not_take_the_reserve(void **state) {
+static void test_folders_do_not_take_the_reserve(void **) {
     char path[32];
-    (void) state;
     for (int i = 0; i < 300; i++) {
         snprintf(path, sizeof path, "source/%d", i);
         assert_int_equal(fd_mkdirs(AT_FDCWD, path, 0755), 0);
@@ -408,11 +392,10 @@ static const char *staged_id(Orlop__SnapPlace__Kind kind, bool of_clone) {
 }
 
 /* V6 */
-static void test_a_clone_has_a_machine_id_of_its_own(void **state) {
+static void test_a_clone_has_a_machine_id_of_its_own(void **) {
     static const char original[] = "0123456789abcdef0123456789abcdef\n";
     const Orlop__SnapPlace__Kind root = ORLOP__SNAP_PLACE__KIND__ROOT;
     char first[sizeof original], outside[96];
-    (void) state;
     put("source/etc", "machine-id", original);
     put("source/var/lib/dbus", "machine-id", original);
     assert_string_equal(staged_id(root, false), original);
@@ -432,14 +415,13 @@ static void test_a_clone_has_a_machine_id_of_its_own(void **state) {
     assert_string_equal(text_of("outside"), original);
 }
 
-static void test_a_guest_gets_no_disk_that_is_no_file(void **state) {
+static void test_a_guest_gets_no_disk_that_is_no_file(void **) {
     Orlop__Service service = ORLOP__SERVICE__INIT;
     Orlop__TaskSpec task = ORLOP__TASK_SPEC__INIT;
     const Orlop__Mount mount = ORLOP__MOUNT__INIT;
     const struct prepare_input in = {.task = &task};
     struct microvm vm = {.in = &in};
     struct err err = {0};
-    (void) state;
     task.spec = &service;
     assert_int_equal(fd_mkdirs(AT_FDCWD, "volumes/v/_data", 0755), 0);
     assert_int_equal(mkfifo("volumes/v/disk", 0600), 0);
@@ -456,9 +438,8 @@ static void test_a_guest_gets_no_disk_that_is_no_file(void **state) {
     }
 }
 
-static void test_a_machines_memory_has_nothing_for_criu(void **state) {
+static void test_a_machines_memory_has_nothing_for_criu(void **) {
     static const char *const names[] = VM_SAVED_FILES;
-    (void) state;
     for (size_t i = 0; i < array_len(names); i++) put("source", names[i], "");
     capture_source();
     begin(ORLOP__SNAP_PLACE__KIND__MEMORY, true);
@@ -501,10 +482,9 @@ static nlink_t stage_memory_of_clone(const char *dir, const char *expected) {
     return st.st_nlink;
 }
 
-static void test_clones_share_their_memory_files(void **state) {
+static void test_clones_share_their_memory_files(void **) {
     char first[SNAPSTORE_HEX_MAX], path[128];
     struct snapstore_id id;
-    (void) state;
     capture_memory("one");
     memcpy(first, tree, sizeof first);
     begin(ORLOP__SNAP_PLACE__KIND__MEMORY, true);
@@ -527,8 +507,7 @@ static void test_clones_share_their_memory_files(void **state) {
     assert_int_equal(stage_memory_of_clone("swaps/4/m", "two"), 3);
 }
 
-static void test_the_memory_cache_is_bounded(void **state) {
-    (void) state;
+static void test_the_memory_cache_is_bounded(void **) {
     for (char text[] = "a"; *text < 'a' + 2 * MEMORY_CACHE_MAX; ++*text) {
         capture_memory(text);
         begin(ORLOP__SNAP_PLACE__KIND__MEMORY, true);
@@ -541,14 +520,13 @@ static void test_the_memory_cache_is_bounded(void **state) {
     assert_int_equal(entries, MEMORY_CACHE_MAX);
 }
 
-static void test_a_guest_does_not_speak_as_criu(void **state) {
+static void test_a_guest_does_not_speak_as_criu(void **) {
     static char phase[] = CRIU_PHASE;
     const struct paths paths = {.state = "."};
     Orlop__KeeperFailure failure = ORLOP__KEEPER_FAILURE__INIT;
     Orlop__VmReport report = ORLOP__VM_REPORT__INIT;
     struct microvm_state said;
     size_t n;
-    (void) state;
     failure.phase = phase;
     report.failed = &failure;
     auto_free uint8_t *bytes = pb_pack(&report.base, &n);
@@ -565,8 +543,7 @@ static bool gets_memory(const struct prepare_input *in) {
 }
 
 /* Files have moved on by the next attempt, also where nobody knows whether the first has run. */
-static void test_memory_is_for_one_attempt(void **state) {
-    (void) state;
+static void test_memory_is_for_one_attempt(void **) {
     static char id[] = "1.1.1";
     char dir[PREPARE_PATH_MAX], memory[PREPARE_PATH_MAX + 8], why_not[ERR_TEXT_MAX];
     Orlop__Service service = ORLOP__SERVICE__INIT;

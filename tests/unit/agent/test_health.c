@@ -53,9 +53,7 @@ void core_fatal(const char *what, int code) {
     abort();
 }
 
-void core_event(struct core *c, const struct rec_event *ev) {
-    (void) c;
-    (void) ev;
+void core_event(struct core *, const struct rec_event *) {
     t.verdicts++;
 }
 
@@ -64,19 +62,14 @@ void *core_require_alloc(void *p) {
     return p;
 }
 
-int confine_exec(const char *app, const Orlop__Service *s, bool privileged, Orlop__KeeperExec *e,
-                 int *ret_filter, struct err *err) {
-    (void) app;
-    (void) s;
-    (void) privileged;
-    (void) e;
+int confine_exec(const char *, const Orlop__Service *, bool, Orlop__KeeperExec *, int *ret_filter,
+                 struct err *err) {
     (void) err;
     *ret_filter = -1;
     return 0;
 }
 
-int tail_new(uv_loop_t *loop, struct tail **ret) {
-    (void) loop;
+int tail_new(uv_loop_t *, struct tail **ret) {
     *ret = NULL;
     return 0;
 }
@@ -94,22 +87,17 @@ int tail_fd(const struct tail *tail) {
     return -1;
 }
 
-void tail_copy(struct tail *output, char ret[static TAIL_MAX + 1]) {
-    (void) output;
+void tail_copy(struct tail *, char ret[static TAIL_MAX + 1]) {
     *ret = '\0';
 }
 
-const char *tail_summary(struct tail *tail, int32_t wait_status) {
+const char *tail_summary(struct tail *tail, int32_t) {
     (void) tail;
-    (void) wait_status;
     return "it said so";
 }
 
-int klink_exec(struct klink *k, Orlop__KeeperExec *e, const int *fds, size_t n_fds,
+int klink_exec(struct klink *, Orlop__KeeperExec *e, const int *, size_t,
                const struct klink_exec_ops *ops, void *ctx, uint64_t *ret_exec) {
-    (void) k;
-    (void) fds;
-    (void) n_fds;
     t.probes[t.n_probes].ops = ops;
     t.probes[t.n_probes].ctx = ctx;
     snprintf(t.probes[t.n_probes++].task, TASK_ID_MAX, "%s", e->task);
@@ -120,24 +108,20 @@ int klink_exec(struct klink *k, Orlop__KeeperExec *e, const int *fds, size_t n_f
     return 0;
 }
 
-void klink_exec_abandon(struct klink *k, uint64_t exec) {
-    (void) k;
-    (void) exec;
+void klink_exec_abandon(struct klink *, uint64_t) {
     t.abandoned++;
 }
 
 /* --- steps --- */
 
-static int set_up(void **state) {
-    (void) state;
+static int set_up(void **) {
     memset(&t, 0, sizeof t);
     uv_loop_init(&t.loop);
     t.core.loop = &t.loop;
     return health_new(&t.core, NULL, &t.health);
 }
 
-static int tear_down(void **state) {
-    (void) state;
+static int tear_down(void **) {
     for (size_t i = 0; i < t.n_tasks; i++) {
         health_unwatch(&t.tasks[i]);
         mem_free(t.tasks[i].parts.probes);
@@ -208,8 +192,7 @@ static void end_probe(int status, int32_t wait_status) {
 
 /* --- tests --- */
 
-static void test_a_keeper_without_a_place_says_nothing_of_the_task(void **state) {
-    (void) state;
+static void test_a_keeper_without_a_place_says_nothing_of_the_task(void **) {
     add("shop", 1);
     t.verdicts = 0;
     until_begun(1);
@@ -221,8 +204,7 @@ static void test_a_keeper_without_a_place_says_nothing_of_the_task(void **state)
     assert_int_equal(t.verdicts, 1);
 }
 
-static void test_only_a_healthy_vm_is_left_suspended(void **state) {
-    (void) state;
+static void test_only_a_healthy_vm_is_left_suspended(void **) {
     add("shop", 1);
     t.tasks[0].parts.asleep = true;
     until_begun(1); /* starting */
@@ -239,8 +221,7 @@ static void test_only_a_healthy_vm_is_left_suspended(void **state) {
     assert_false(t.background);
 }
 
-static void test_probes_that_hang_leave_turns_to_other_apps(void **state) {
-    (void) state;
+static void test_probes_that_hang_leave_turns_to_other_apps(void **) {
     add("acme@hangs", 20);
     add("acme@other", 2);
     add("else@one", 2);
@@ -255,8 +236,7 @@ static void test_probes_that_hang_leave_turns_to_other_apps(void **state) {
     assert_int_equal(probes_of("blog"), 1);
 }
 
-static void test_no_probe_is_killed_while_its_task_stands_still(void **state) {
-    (void) state;
+static void test_no_probe_is_killed_while_its_task_stands_still(void **) {
     add("shop", 1);
     uint64_t *timeout_ms = &t.tasks[0].parts.prepared->merged.health.timeout_ms,
              usual = *timeout_ms;
@@ -270,9 +250,8 @@ static void test_no_probe_is_killed_while_its_task_stands_still(void **state) {
     while (!t.abandoned) uv_run(&t.loop, UV_RUN_NOWAIT);
 }
 
-static void test_a_tenants_verdicts_change_at_a_rate(void **state) {
+static void test_a_tenants_verdicts_change_at_a_rate(void **) {
     enum { MORE = 40 };
-    (void) state;
     int64_t began_ms = clock_mono_ms();
     add("acme@shop", 1);
     for (size_t i = 0; i <= HEALTH_CHANGES_AT_ONCE + MORE; i++) {

@@ -56,9 +56,8 @@ static void expect_told(const struct usage_ring *h, Orlop__UsageHistoryRequest q
     arena_fini(&a);
 }
 
-static void test_gaps_are_gaps_and_sums_are_of_who_was_there(void **state) {
+static void test_gaps_are_gaps_and_sums_are_of_who_was_there(void **) {
     struct usage_ring h = {.step_ms = STEP_MS};
-    (void) state;
     usage_ring_begin_step(&h, FIRST);
     add(&h, "shop", 1, 10);
     add(&h, "shop", 2, 20);
@@ -78,10 +77,9 @@ static void test_gaps_are_gaps_and_sums_are_of_who_was_there(void **state) {
     usage_ring_fini(&h);
 }
 
-static void test_numbers_are_kept_closely(void **state) {
+static void test_numbers_are_kept_closely(void **) {
     Orlop__UsageHistoryRequest q = request(BY(SUM), "", 1);
     struct usage_ring h = {.step_ms = STEP_MS};
-    (void) state;
     for (int64_t n = 1; n < INT64_C(1) << 50; n += n / 7 + 1) {
         struct arena a;
         struct series s;
@@ -98,9 +96,8 @@ static void test_numbers_are_kept_closely(void **state) {
     usage_ring_fini(&h);
 }
 
-static void test_the_ring_goes_round_and_clocks_jump(void **state) {
+static void test_the_ring_goes_round_and_clocks_jump(void **) {
     struct usage_ring h = {.step_ms = STEP_MS};
-    (void) state;
     for (int i = 0; i <= 1000; i++) {
         usage_ring_begin_step(&h, FIRST + i);
         add(&h, "shop", 1, i);
@@ -116,9 +113,8 @@ static void test_the_ring_goes_round_and_clocks_jump(void **state) {
     usage_ring_fini(&h);
 }
 
-static void test_memory_is_bounded_and_a_tenant_pushes_out_its_own(void **state) {
+static void test_memory_is_bounded_and_a_tenant_pushes_out_its_own(void **) {
     struct usage_ring h = {.step_ms = STEP_MS};
-    (void) state;
     usage_ring_begin_step(&h, FIRST);
     add(&h, "shop", 1, 1);
     for (uint32_t i = 1; i <= USAGE_RING_ROWS; i++) add(&h, "acme@jobs", i, 1);
@@ -141,13 +137,12 @@ static void test_memory_is_bounded_and_a_tenant_pushes_out_its_own(void **state)
     usage_ring_fini(&h);
 }
 
-static void test_nodes_add_up_by_the_clock_whatever_they_say(void **state) {
+static void test_nodes_add_up_by_the_clock_whatever_they_say(void **) {
     Orlop__UsageHistoryRequest q = request(BY(SUM), "", 3);
     Orlop__UsageHistoryAnswer m = ORLOP__USAGE_HISTORY_ANSWER__INIT;
     Orlop__UsageSeries one = ORLOP__USAGE_SERIES__INIT, *list[] = {&one};
     struct arena a;
     struct series s;
-    (void) state;
     arena_init(&a, SERIES_BYTES);
     series_init(&s, &q, &a, STEP_MS, FIRST + 3, 4);
     m.series = list;

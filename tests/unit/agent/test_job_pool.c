@@ -32,22 +32,18 @@ int __wrap_uv_thread_create_ex(uv_thread_t *t, const uv_thread_options_t *o, uv_
 }
 /* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
 
-static void do_nothing(struct pool_job *j) {
-    (void) j;
+static void do_nothing(struct pool_job *) {
 }
 
-static void await_release(struct pool_job *j) {
-    (void) j;
+static void await_release(struct pool_job *) {
     uv_sem_wait(&released);
 }
 
-static void await_others(struct pool_job *j) {
-    (void) j;
+static void await_others(struct pool_job *) {
     (void) uv_barrier_wait(&all_running);
 }
 
-static void count(struct pool_job *j) {
-    (void) j;
+static void count(struct pool_job *) {
     finished++;
 }
 
@@ -62,8 +58,7 @@ static void finish_all_jobs(void) {
 }
 
 /* One test, because the pool belongs to the process. */
-static void test_threads_follow_the_demand(void **state) {
-    (void) state;
+static void test_threads_follow_the_demand(void **) {
     assert_int_equal(uv_loop_init(&loop), 0);
     assert_int_equal(uv_sem_init(&released, 0), 0);
     assert_int_equal(uv_barrier_init(&all_running, JOBS), 0);

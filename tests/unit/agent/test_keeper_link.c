@@ -31,25 +31,21 @@ static struct {
     char listed[64]; /* tasks of each list that came: "a b. " */
 } t;
 
-static void on_listed(void *ctx, Orlop__SandboxEntry *const *entries, size_t n) {
-    (void) ctx;
+static void on_listed(void *, Orlop__SandboxEntry *const *entries, size_t n) {
     for (size_t i = 0; i < n; i++) strncat(t.listed, entries[i]->task, 8);
     strncat(t.listed, ".", 2);
 }
 
-static void on_lost(void *ctx, const struct err *why) {
-    (void) ctx;
+static void on_lost(void *, const struct err *why) {
     fail_msg("%s", why->text);
 }
 
 static const struct klink_ops ops = {.listed = on_listed, .lost = on_lost};
 
-static void on_turn(uv_timer_t *timer) {
-    (void) timer;
+static void on_turn(uv_timer_t *) {
 }
 
-static int set_up(void **state) {
-    (void) state;
+static int set_up(void **) {
     char path[96];
     struct sockaddr_un a = {.sun_family = AF_UNIX};
     memset(&t, 0, sizeof t);
@@ -67,8 +63,7 @@ static int set_up(void **state) {
     return klink_new(&t.loop, path, &ops, NULL, &t.link);
 }
 
-static int tear_down(void **state) {
-    (void) state;
+static int tear_down(void **) {
     klink_close(t.link);
     uv_close((uv_handle_t *) &t.turn, NULL);
     uv_run(&t.loop, UV_RUN_DEFAULT);
@@ -112,8 +107,7 @@ static void answer(uint64_t id, const char *task, bool more) {
 }
 
 /* Half a list would end the tasks of the other half. */
-static void test_a_list_is_whole_whoever_asks_meanwhile(void **state) {
-    (void) state;
+static void test_a_list_is_whole_whoever_asks_meanwhile(void **) {
     uint64_t first = asked();
     answer(first, "a", true);
     for (int i = 0; i < 3; i++) uv_run(&t.loop, UV_RUN_ONCE);
@@ -137,8 +131,7 @@ static void done(uint64_t id) {
     assert_int_equal(send(t.keeper, packet, n, 0), n);
 }
 
-static void test_a_clients_signals_keep_nobody_waiting(void **state) {
-    (void) state;
+static void test_a_clients_signals_keep_nobody_waiting(void **) {
     static const int come[] = {SIGUSR1, SIGUSR1, SIGSTOP, SIGCONT};
     (void) asked();
     for (int i = 0; i < 2 * KLINK_QUEUE_MAX; i++)
@@ -162,8 +155,7 @@ static void test_a_clients_signals_keep_nobody_waiting(void **state) {
 }
 
 /* Nobody would ask again. */
-static void test_a_task_is_closed_however_many_wait(void **state) {
-    (void) state;
+static void test_a_task_is_closed_however_many_wait(void **) {
     static const struct klink_exec_ops nobody = {0};
     Orlop__KeeperExec e = ORLOP__KEEPER_EXEC__INIT;
     uint64_t id;
@@ -174,14 +166,12 @@ static void test_a_task_is_closed_however_many_wait(void **state) {
     assert_int_equal(klink_close_task(t.link, "1.1.2"), 0);
 }
 
-static void on_closed(void *ctx, int status, int wait_status, const struct err *err) {
-    (void) wait_status;
+static void on_closed(void *ctx, int status, int, const struct err *err) {
     (void) err;
     *(int *) ctx = status;
 }
 
-static void test_what_waited_and_cannot_be_sent_is_answered(void **state) {
-    (void) state;
+static void test_what_waited_and_cannot_be_sent_is_answered(void **) {
     static const struct klink_exec_ops hears = {.closed = on_closed};
     static char word[LIMIT_PACKET_BYTES + 1];
     Orlop__KeeperExec e = ORLOP__KEEPER_EXEC__INIT;

@@ -34,8 +34,7 @@ static int make_sys(void) {
     return open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 }
 
-static void test_limits_of_all_containers_are_raised_and_never_lowered(void **state) {
-    (void) state;
+static void test_limits_of_all_containers_are_raised_and_never_lowered(void **) {
     auto_fd int dir = make_sys();
     assert_int_equal(fd_mkdirs(dir, "fs/epoll", 0700), 0);
     put(dir, "fs/epoll/max_user_watches", "1000\n      ");
@@ -60,8 +59,7 @@ static void test_limits_of_all_containers_are_raised_and_never_lowered(void **st
     assert_int_equal(fd_remove_tree(AT_FDCWD, path), 0);
 }
 
-static void test_limits_are_given_back(void **state) {
-    (void) state;
+static void test_limits_are_given_back(void **) {
     auto_fd int dir = make_sys();
     assert_int_equal(fd_mkdirs(dir, "net/ipv4/neigh/default", 0700), 0);
     assert_int_equal(fd_mkdirs(dir, "fs/inotify", 0700), 0);

@@ -25,8 +25,7 @@
 #define STATE(x) ORLOP__TASK_STATE__##x
 static struct node n;
 
-static int setup(void **state) {
-    (void) state;
+static int setup(void **) {
     const char *why = node_set_up(&n);
     n.lease = true;
     n.mute = false;
@@ -36,8 +35,7 @@ static int setup(void **state) {
     exit(77);
 }
 
-static int teardown(void **state) {
-    (void) state;
+static int teardown(void **) {
     node_tear_down(&n);
     return 0;
 }
@@ -62,8 +60,7 @@ static int process_of(const char *id) {
     return fd;
 }
 
-static void test_without_answers_only_the_leased_end(void **state) {
-    (void) state;
+static void test_without_answers_only_the_leased_end(void **) {
     want("1.6.0", "db", true);
     want("1.7.0", "web", false);
     auto_fd int db = process_of("1.6.0");
@@ -99,8 +96,7 @@ static pid_t find_fuse(void) {
     return found;
 }
 
-static void test_ends_while_all_of_us_stand_still(void **state) {
-    (void) state;
+static void test_ends_while_all_of_us_stand_still(void **) {
     want("1.6.0", "db", true);
     auto_fd int db = process_of("1.6.0");
     pid_t all[] = {n.anchor, node_keeper(&n), n.agent, find_fuse()};
@@ -115,8 +111,7 @@ static void test_ends_while_all_of_us_stand_still(void **state) {
 }
 
 /* The fuse cannot end who shares the host's pid namespace. */
-static void test_anchor_ends_it_while_the_keeper_stands_still(void **state) {
-    (void) state;
+static void test_anchor_ends_it_while_the_keeper_stands_still(void **) {
     Orlop__TaskSpec *t = node_task(&n, "1.6.0", "db", "sleep 1000");
     t->spec->on_partition = ORLOP__SERVICE__ON_PARTITION__STOP;
     t->spec->pid_mode = (char *) (uintptr_t) "host";
@@ -132,8 +127,7 @@ static void test_anchor_ends_it_while_the_keeper_stands_still(void **state) {
 }
 
 /* A new keeper knows nothing of the fuse that its sandboxes hang on. */
-static void test_killed_keeper_leaves_the_lease_as_it_is(void **state) {
-    (void) state;
+static void test_killed_keeper_leaves_the_lease_as_it_is(void **) {
     want("1.6.0", "db", true);
     auto_fd int db = process_of("1.6.0");
     node_kill_keeper(&n);
@@ -168,23 +162,19 @@ static void expect_extension_enforced(bool host_pid, bool stop_anchor, bool stop
     assert_false(has_ended(&n, &lasting));
 }
 
-static void test_watchdog_enforces_each_extension(void **state) {
-    (void) state;
+static void test_watchdog_enforces_each_extension(void **) {
     expect_extension_enforced(false, true, true);
 }
 
-static void test_anchor_enforces_each_extension(void **state) {
-    (void) state;
+static void test_anchor_enforces_each_extension(void **) {
     expect_extension_enforced(true, false, true);
 }
 
-static void test_keeper_enforces_each_extension(void **state) {
-    (void) state;
+static void test_keeper_enforces_each_extension(void **) {
     expect_extension_enforced(true, true, false);
 }
 
-static void test_extension_survives_restarts_without_a_lease(void **state) {
-    (void) state;
+static void test_extension_survives_restarts_without_a_lease(void **) {
     auto_fd int lasting = start_extended("1.6.0", "lasting", 3600000, false);
     auto_fd int brief = start_extended("1.7.0", "brief", 1, false);
     n.mute = true;
@@ -215,8 +205,7 @@ static void start_init_without_lease(const char *id, const char *service) {
     assert_false(maps_lease(node_status_of(&n, id)->pid));
 }
 
-static void test_no_sandbox_has_the_lease_in_its_memory(void **state) {
-    (void) state;
+static void test_no_sandbox_has_the_lease_in_its_memory(void **) {
     want("1.6.0", "db", true);
     start_init_without_lease("1.7.0", "web");
     node_kill_keeper(&n); /* the next one starts no fuse */

@@ -13,8 +13,8 @@
 
 static struct lease *page;
 
-int lease_open(const char *path, struct lease **ret, struct err *err) {
-    (void) path, (void) err;
+int lease_open(const char *, struct lease **ret, struct err *err) {
+    (void) err;
     page = mmap(NULL, sizeof *page, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     assert_ptr_not_equal(page, MAP_FAILED);
     *ret = page;
@@ -25,12 +25,10 @@ int64_t lease_left_ms(const struct lease *l) {
     return l->until_ms == LEASE_NONE ? INT64_MAX : 0;
 }
 
-void core_event(struct core *c, const struct rec_event *ev) {
-    (void) c, (void) ev;
+void core_event(struct core *, const struct rec_event *) {
 }
 
-static void test_only_a_new_deadline_is_written(void **state) {
-    (void) state;
+static void test_only_a_new_deadline_is_written(void **) {
     static struct core core;
     struct alease *l;
     assert_int_equal(alease_new(&core, &l, NULL), 0);

@@ -49,14 +49,12 @@ static const char *plan(int64_t now_ms, uint64_t max_mib, uint64_t free_mib) {
     return states;
 }
 
-static int free_logs(void **state) {
-    (void) state;
+static int free_logs(void **) {
     while (n_logs) retained_log_free(logs[--n_logs]);
     return 0;
 }
 
-static void test_expired_logs_leave_one_marker_for_each_container(void **state) {
-    (void) state;
+static void test_expired_logs_leave_one_marker_for_each_container(void **) {
     add("a", 1), add("b", 1), add("a", 1);
     add("a", 1)->expires_unix_ms = 2000;
     assert_string_equal(plan(999, 100, 50000), "kkkk");
@@ -64,39 +62,34 @@ static void test_expired_logs_leave_one_marker_for_each_container(void **state) 
     assert_string_equal(plan(1000, 0, 50000), "dede");
 }
 
-static void test_a_tenant_with_many_apps_cannot_evict_other_logs(void **state) {
-    (void) state;
+static void test_a_tenant_with_many_apps_cannot_evict_other_logs(void **) {
     add("acme", 40 * MIB), add("acme@a", 30 * MIB), add("acme@b", 30 * MIB),
         add("acme@c", 30 * MIB);
     assert_string_equal(plan(0, 100, 50000), "kekk");
 }
 
-static void test_a_tenant_keeps_a_tenth_of_its_quota(void **state) {
-    (void) state;
+static void test_a_tenant_keeps_a_tenth_of_its_quota(void **) {
     add("other@a", 20 * MIB), add("acme@a", 4 * MIB), add("acme@b", 4 * MIB);
     add("acme@a", 4 * MIB)->tenant_disk_bytes = 100 * MIB;
     assert_string_equal(plan(0, 1000, 50000), "kekk");
 }
 
-static void test_a_nearly_full_disk_evicts_only_what_it_needs(void **state) {
-    (void) state;
+static void test_a_nearly_full_disk_evicts_only_what_it_needs(void **) {
     add("a", 30 * MIB), add("a", 30 * MIB), add("a", 30 * MIB);
     assert_string_equal(plan(0, 1000, 2000), "dek");
     assert_string_equal(plan(0, 1000, 2000), "dek"); /* the files are not deleted yet */
     assert_string_equal(plan(0, 1000, 0), "dde");
 }
 
-static void test_the_number_of_logs_is_bounded(void **state) {
-    (void) state;
+static void test_the_number_of_logs_is_bounded(void **) {
     while (n_logs < array_len(logs)) add("a", 1);
     assert_int_equal(strspn(plan(0, 1000, 50000), "de"), n_logs - RETENTION_LOGS_MAX);
 }
 
-static void test_a_search_reads_the_newest_logs_of_its_own_app(void **state) {
+static void test_a_search_reads_the_newest_logs_of_its_own_app(void **) {
     Orlop__AppInstance app = ORLOP__APP_INSTANCE__INIT, *apps[] = {&app};
     Orlop__LogsRequest q = ORLOP__LOGS_REQUEST__INIT;
     struct log_selection s = {0};
-    (void) state;
     while (n_logs < LOGGING_SEARCH_MAX + 3) app.app = add("a", 1)->app;
     logs[0]->state = RETENTION_EXPIRED;
     add("acme@a", 1);

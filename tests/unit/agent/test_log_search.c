@@ -35,16 +35,14 @@ static size_t below(size_t n) {
     return (size_t) (env.random >> 33) % n;
 }
 
-static int set_up(void **state) {
-    (void) state;
+static int set_up(void **) {
     snprintf(env.base, sizeof env.base, "/tmp/orlop-search-test-XXXXXX");
     if (!mkdtemp(env.base) || pipe2(env.pipe, O_CLOEXEC | O_NONBLOCK) < 0) return -1;
     snprintf(env.dir, sizeof env.dir, "%s/log", env.base);
     return 0;
 }
 
-static int tear_down(void **state) {
-    (void) state;
+static int tear_down(void **) {
     close(env.pipe[0]);
     close(env.pipe[1]);
     return fd_remove_tree(AT_FDCWD, env.base);
@@ -265,8 +263,7 @@ static void check_seed(uint64_t seed) {
     buf_fini(&got);
 }
 
-static void test_search_equals_a_filter_over_the_plain_reader(void **state) {
-    (void) state;
+static void test_search_equals_a_filter_over_the_plain_reader(void **) {
     const char *one = getenv("SEED"), *count = getenv("SEEDS");
     const uint64_t first = one ? strtoull(one, NULL, 10) : 1;
     const uint64_t last = one ? first : count ? strtoull(count, NULL, 10) : SEEDS;
@@ -287,8 +284,7 @@ static uint64_t search_log(struct buf *out) {
     return steps;
 }
 
-static void test_blocks_are_skipped_beside_an_unfinished_line(void **state) {
-    (void) state;
+static void test_blocks_are_skipped_beside_an_unfinished_line(void **) {
     enum { LINES = 20000 };
     struct buf out;
     open_log(BYTES_MAX);
@@ -301,8 +297,7 @@ static void test_blocks_are_skipped_beside_an_unfinished_line(void **state) {
     remove_log();
 }
 
-static void test_a_match_across_the_pieces_of_a_huge_line_is_found(void **state) {
-    (void) state;
+static void test_a_match_across_the_pieces_of_a_huge_line_is_found(void **) {
     enum { LEN = 3 * SEARCH_LINE_MAX };
     auto_free char *line = mem_alloc(LEN);
     for (size_t at = SEARCH_LINE_MAX - 6; at <= SEARCH_LINE_MAX; at++) {
@@ -320,8 +315,7 @@ static void test_a_match_across_the_pieces_of_a_huge_line_is_found(void **state)
 }
 
 /* Repetitive data reaches the fallback. '@' and '`' differ in the same bit as 'A' and 'a'. */
-static void test_pattern_equals_a_naive_search(void **state) {
-    (void) state;
+static void test_pattern_equals_a_naive_search(void **) {
     static char data[10000];
     char text[LOG_PATTERN_MAX + 1];
     env.random = 1;

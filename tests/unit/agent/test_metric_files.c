@@ -27,15 +27,13 @@ struct found {
     double sum;
 };
 
-static int setup(void **state) {
-    (void) state;
+static int setup(void **) {
     snprintf(path, sizeof path, "/tmp/orlop-metrics-XXXXXX");
     directory = mkdtemp(path) ? open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
     return directory < 0;
 }
 
-static int teardown(void **state) {
-    (void) state;
+static int teardown(void **) {
     auto_dir DIR *d = fd_entries(directory);
     for (const struct dirent *e; (e = fd_next_entry(d));) (void) unlinkat(directory, e->d_name, 0);
     fd_close(&directory);
@@ -50,9 +48,8 @@ static void add(const char *app, const char *service, int64_t step, double value
 
 static struct series_window window;
 
-static void visit(void *ctx, struct metric_key key, const struct metric_sums *points) {
+static void visit(void *ctx, struct metric_key, const struct metric_sums *points) {
     struct found *f = ctx;
-    (void) key;
     f->series++;
     for (size_t i = 0; i < window.points; i++) {
         f->points += points[i].samples > 0;
@@ -67,8 +64,7 @@ static struct found read_hours(const char *app, uint32_t hours) {
     return f;
 }
 
-static void test_steps_add_up_and_others_are_gaps(void **state) {
-    (void) state;
+static void test_steps_add_up_and_others_are_gaps(void **) {
     add("shop", "web", NOW, 1);
     add("shop", "web", NOW, 2);
     add("shop", "web", NOW - DAY / 2, 10);
@@ -80,8 +76,7 @@ static void test_steps_add_up_and_others_are_gaps(void **state) {
     assert_int_equal(read_hours("shop", UINT32_MAX).sum, 113);
 }
 
-static void test_a_step_replaces_the_one_thirty_days_before(void **state) {
-    (void) state;
+static void test_a_step_replaces_the_one_thirty_days_before(void **) {
     add("shop", "web", NOW - SERIES_LONG_STEPS - 1, 100);
     add("shop", "web", NOW - SERIES_LONG_STEPS, 10);
     assert_int_equal(read_hours("shop", 1).series, 0);
@@ -89,8 +84,7 @@ static void test_a_step_replaces_the_one_thirty_days_before(void **state) {
     assert_int_equal(read_hours("shop", SERIES_LONG_HOURS).sum, 1);
 }
 
-static void test_owners_see_only_their_own(void **state) {
-    (void) state;
+static void test_owners_see_only_their_own(void **) {
     add("shop", "web", NOW, 1);
     add("shop2", "web", NOW, 10);
     add("acme@shop", "web", NOW, 100);
@@ -100,8 +94,7 @@ static void test_owners_see_only_their_own(void **state) {
     assert_int_equal(read_hours("acm@", 1).series, 0);
 }
 
-static void test_a_truncated_file_is_a_gap_and_is_used_again(void **state) {
-    (void) state;
+static void test_a_truncated_file_is_a_gap_and_is_used_again(void **) {
     add("shop", "web", NOW - 1, 10);
     auto_dir DIR *d = fd_entries(directory);
     auto_fd int fd = openat(directory, fd_next_entry(d)->d_name, O_WRONLY | O_CLOEXEC);
@@ -111,9 +104,8 @@ static void test_a_truncated_file_is_a_gap_and_is_used_again(void **state) {
     assert_int_equal(read_hours("shop", 1).sum, 1);
 }
 
-static void test_a_tenant_with_many_services_evicts_only_its_own(void **state) {
+static void test_a_tenant_with_many_services_evicts_only_its_own(void **) {
     char service[16];
-    (void) state;
     add("shop", "web", NOW, 1);
     for (int i = 0; i < METRIC_FILES_MAX + 10; i++) {
         snprintf(service, sizeof service, "s%d", i);

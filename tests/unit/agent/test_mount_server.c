@@ -19,7 +19,7 @@ static const char mounts[] =
     "44 21 0:53 / /mnt/bind rw - fuse /srv/a:/b rw\n"
     "broken";
 
-static void test_server(void **state) {
+static void test_server(void **) {
     static const struct {
         const char *type, *source, *options, *server;
     } rows[] = {
@@ -37,7 +37,6 @@ static void test_server(void **state) {
         {"cifs", "//files.example/all", "username=a", "files.example"},
         {"tmpfs", "tmpfs", "size=1m", NULL},
     };
-    (void) state;
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         char server[MOUNT_SERVER_MAX] = "";
         const struct mount_how how = {

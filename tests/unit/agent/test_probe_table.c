@@ -27,15 +27,13 @@ static struct network {
     size_t n_sent;
 } net;
 
-static void on_send(void *ctx, const struct probe_peer *p, enum probe_kind kind) {
-    (void) ctx;
+static void on_send(void *, const struct probe_peer *p, enum probe_kind kind) {
     assert_true(net.n_sent < array_len(net.sent));
     net.sent[net.n_sent].number = p->number;
     net.sent[net.n_sent++].kind = kind;
 }
 
-static void on_reconnect(void *ctx, const struct probe_peer *p) {
-    (void) ctx;
+static void on_reconnect(void *, const struct probe_peer *p) {
     net.reconnects++;
     net.alternates += p->alternate;
 }
@@ -82,25 +80,22 @@ static void set_peers(uint32_t n) {
     deliver();
 }
 
-static int setup(void **state) {
+static int setup(void **) {
     static const struct probe_ops ops = {on_send, on_reconnect};
-    (void) state;
     net = (struct network){.random = 1};
     probe_table_init(&table, &ops, NULL);
     set_peers(1);
     return 0;
 }
 
-static int teardown(void **state) {
-    (void) state;
+static int teardown(void **) {
     probe_table_fini(&table);
     return 0;
 }
 
 #define assert_fault(kind) assert_int_equal(table.peers[0].fault, ORLOP__PATH_FAULT__KIND__##kind)
 
-static void test_each_fault_is_classified_and_cleared(void **state) {
-    (void) state;
+static void test_each_fault_is_classified_and_cleared(void **) {
     net.blocked = true;
     rounds(PROBE_LIMIT);
     assert_fault(NONE);
@@ -123,8 +118,7 @@ static void test_each_fault_is_classified_and_cleared(void **state) {
     assert_false(probe_table_run_round(&table));
 }
 
-static void test_a_day_of_packet_loss_is_no_fault(void **state) {
-    (void) state;
+static void test_a_day_of_packet_loss_is_no_fault(void **) {
     set_peers(4);
     table.changed = false;
     net.loss_percent = 10;
@@ -133,8 +127,7 @@ static void test_a_day_of_packet_loss_is_no_fault(void **state) {
     assert_int_equal(net.reconnects, 0);
 }
 
-static void test_a_round_is_bounded_and_all_peers_get_a_turn(void **state) {
-    (void) state;
+static void test_a_round_is_bounded_and_all_peers_get_a_turn(void **) {
     set_peers(4000);
     probe_table_run_round(&table);
     assert_in_range(net.n_sent, PROBE_BATCH, 2 * PROBE_BATCH);
@@ -161,9 +154,8 @@ static void start_cluster(uint32_t peers) {
 }
 
 /* Release 0.5.0 exchanged full-size packets with PROBE_BATCH peers in every round. */
-static void test_idle_probes_cost_less_than_half_of_echoes(void **state) {
+static void test_idle_probes_cost_less_than_half_of_echoes(void **) {
     enum { ROUNDS = 1000 };
-    (void) state;
     for (uint32_t peers = 1; peers < 25; peers++) {
         size_t echoes = peers < PROBE_BATCH ? peers : PROBE_BATCH;
         start_cluster(peers);
@@ -184,8 +176,7 @@ static unsigned ms_until_fault(const struct probe_peer *p) {
 }
 
 /* The bound is that of a blocked path: the wait for the peer's turn, and PROBE_LIMIT retries. */
-static void test_an_mtu_fault_is_found_as_soon_as_a_blocked_path(void **state) {
-    (void) state;
+static void test_an_mtu_fault_is_found_as_soon_as_a_blocked_path(void **) {
     for (size_t i = 0; i < array_len(cluster_peers); i++) {
         const uint32_t peers = cluster_peers[i], turn = (peers + PROBE_BATCH - 1) / PROBE_BATCH;
         for (uint32_t phase = 0; phase < turn + PROBE_SIZE_LAG_ROUNDS; phase++) {
@@ -198,8 +189,7 @@ static void test_an_mtu_fault_is_found_as_soon_as_a_blocked_path(void **state) {
     }
 }
 
-static void test_size_checks_delay_no_turn(void **state) {
-    (void) state;
+static void test_size_checks_delay_no_turn(void **) {
     for (size_t i = 0; i < array_len(cluster_peers); i++) {
         const uint32_t peers = cluster_peers[i], turn = (peers + PROBE_BATCH - 1) / PROBE_BATCH;
         uint32_t last_probed[128] = {0};
@@ -213,16 +203,14 @@ static void test_size_checks_delay_no_turn(void **state) {
     }
 }
 
-static void test_a_notice_causes_an_echo_without_a_notice(void **state) {
-    (void) state;
+static void test_a_notice_causes_an_echo_without_a_notice(void **) {
     probe_table_handle_fault_notice(&table, table.peers);
     probe_table_run_round(&table);
     assert_int_equal(net.n_sent, 1);
     assert_int_equal(net.sent[0].kind, PROBE_KIND_ECHO);
 }
 
-static void test_a_fault_survives_a_new_view_until_its_node_leaves(void **state) {
-    (void) state;
+static void test_a_fault_survives_a_new_view_until_its_node_leaves(void **) {
     net.blocked = true;
     rounds(PROBE_LIMIT + 1);
     set_peers(3);
@@ -233,8 +221,7 @@ static void test_a_fault_survives_a_new_view_until_its_node_leaves(void **state)
     assert_fault(NONE);
 }
 
-static void test_reconnects_try_the_last_endpoint_then_both(void **state) {
-    (void) state;
+static void test_reconnects_try_the_last_endpoint_then_both(void **) {
     net.blocked = true;
     rounds(PROBE_LIMIT);
     assert_int_equal(net.reconnects, 1);
@@ -244,8 +231,7 @@ static void test_reconnects_try_the_last_endpoint_then_both(void **state) {
     assert_int_equal(net.alternates, 2);
 }
 
-static void test_many_notices_cause_one_probe(void **state) {
-    (void) state;
+static void test_many_notices_cause_one_probe(void **) {
     net.blocked = true;
     rounds(1);
     for (int i = 0; i < 100; i++) probe_table_handle_fault_notice(&table, table.peers);

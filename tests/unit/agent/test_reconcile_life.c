@@ -4,8 +4,7 @@
 
 #include "test_reconcile.h"
 
-static void test_a_drain_waits_only_while_another_replica_serves(void **state) {
-    (void) state;
+static void test_a_drain_waits_only_while_another_replica_serves(void **) {
     world_list(&w, NULL, 0);
     struct world_task t = {.id = "1.1.0", .service = "web", .address = 10};
     world_run(&w, &t);
@@ -35,8 +34,7 @@ static void test_a_drain_waits_only_while_another_replica_serves(void **state) {
     world_expect(&w, "1.2.0 ! drain?\n");
 }
 
-static void test_a_timeout_of_people_is_the_grace(void **state) {
-    (void) state;
+static void test_a_timeout_of_people_is_the_grace(void **) {
     world_list(&w, NULL, 0);
     struct world_task t = {.id = "1.1.0", .service = "web"};
     world_run(&w, &t);
@@ -53,8 +51,7 @@ static void test_a_timeout_of_people_is_the_grace(void **state) {
                      "1.1.0 ! close\n");
 }
 
-static void test_a_kill_waits_for_nothing(void **state) {
-    (void) state;
+static void test_a_kill_waits_for_nothing(void **) {
     world_list(&w, NULL, 0);
     struct world_task t = {.id = "1.1.0", .service = "web", .address = 10, .restart = ALWAYS};
     world_run(&w, &t);
@@ -74,8 +71,7 @@ static void test_a_kill_waits_for_nothing(void **state) {
 }
 
 /* An agent that is killed may lose a signal, never send it twice. */
-static void test_a_signal_is_passed_on_once(void **state) {
-    (void) state;
+static void test_a_signal_is_passed_on_once(void **) {
     struct world_task t = {.id = "1.1.0", .service = "web", .restart = ALWAYS};
     t.orders = (Orlop__TaskOrders){.signals = 1, .last_signals = 10}; /* of before its start */
     world_list(&w, NULL, 0);
@@ -108,8 +104,7 @@ static Orlop__TaskStatus suspended(bool is, const char *error) {
     return s;
 }
 
-static void test_a_suspend_error_is_reported_until_a_success(void **state) {
-    (void) state;
+static void test_a_suspend_error_is_reported_until_a_success(void **) {
     world_list(&w, NULL, 0);
     world_run(&w, &(struct world_task){.id = "1.1.0", .service = "web"});
     assert_string_equal(suspended(false, "disk full").reason, "cannot be suspended: disk full");
@@ -124,8 +119,7 @@ static void frozen(const char *text) {
         &w, (struct rec_event){.kind = REC_EV_FROZEN, .task = "1.1.0", .attempt = 1, .text = text});
 }
 
-static void test_a_pause_is_told_when_the_kernel_says_so(void **state) {
-    (void) state;
+static void test_a_pause_is_told_when_the_kernel_says_so(void **) {
     world_list(&w, NULL, 0);
     struct world_task t = {.id = "1.1.0", .service = "web"};
     world_run(&w, &t);
@@ -169,8 +163,7 @@ static void test_a_pause_is_told_when_the_kernel_says_so(void **state) {
                      "1.1.0 = 1.1 RUNNING\n");
 }
 
-static void test_a_paused_one_is_let_go_before_its_stop_signal(void **state) {
-    (void) state;
+static void test_a_paused_one_is_let_go_before_its_stop_signal(void **) {
     world_list(&w, NULL, 0);
     struct world_task t = {.id = "1.1.0", .service = "web"};
     t.orders = (Orlop__TaskOrders){.pause_boot = 1, .pause_attempt = 1};
@@ -187,8 +180,7 @@ static void test_a_paused_one_is_let_go_before_its_stop_signal(void **state) {
                      "1.1.0 ! signal\n");
 }
 
-static void test_who_goes_on_with_files_waits_until_they_are_left(void **state) {
-    (void) state;
+static void test_who_goes_on_with_files_waits_until_they_are_left(void **) {
     world_list(&w, NULL, 0);
     struct world_task old = {.id = "1.1.0", .service = "db", .root = "1.1.0"};
     world_run(&w, &old);
@@ -204,8 +196,7 @@ static void test_who_goes_on_with_files_waits_until_they_are_left(void **state) 
     assert_int_equal(rec_task(&w.rec, "1.2.0")->state, TASK_PREPARING);
 }
 
-static void test_a_stopped_dependency_keeps_nobody_waiting(void **state) {
-    (void) state;
+static void test_a_stopped_dependency_keeps_nobody_waiting(void **) {
     world_list(&w, NULL, 0);
     struct world_task db = {.id = "1.1.0", .service = "db"};
     world_run(&w, &db);
@@ -227,8 +218,7 @@ static void lease(uint64_t held) {
 }
 
 /* on_partition: stop */
-static void test_what_must_not_run_twice_runs_under_a_lease(void **state) {
-    (void) state;
+static void test_what_must_not_run_twice_runs_under_a_lease(void **) {
     world_list(&w, NULL, 0);
     struct world_task t = {.id = "1.1.0", .service = "db", .restart = ALWAYS, .fenced = true};
     world_want(&w, &t);
@@ -249,8 +239,7 @@ static void test_what_must_not_run_twice_runs_under_a_lease(void **state) {
 }
 
 /* It may take long, and another machine may run the task by then. */
-static void test_a_lease_that_ends_while_it_is_prepared(void **state) {
-    (void) state;
+static void test_a_lease_that_ends_while_it_is_prepared(void **) {
     const struct rec_event prepared = {.kind = REC_EV_PREPARED, .task = "1.1.0"};
     world_list(&w, NULL, 0);
     lease(1);
@@ -266,8 +255,7 @@ static void test_a_lease_that_ends_while_it_is_prepared(void **state) {
     assert_int_equal(rec_task(&w.rec, "1.1.0")->state, TASK_STARTING);
 }
 
-static void test_a_lost_lease_overrides_the_restart_policy(void **state) {
-    (void) state;
+static void test_a_lost_lease_overrides_the_restart_policy(void **) {
     world_list(&w, NULL, 0);
     lease(1);
     world_run(&w, &(struct world_task){.id = "1.1.0", .service = "db", .fenced = true});
@@ -280,8 +268,7 @@ static void test_a_lost_lease_overrides_the_restart_policy(void **state) {
 }
 
 /* A job runs once in all; and it has not completed. */
-static void test_a_lost_lease_is_no_completion(void **state) {
-    (void) state;
+static void test_a_lost_lease_is_no_completion(void **) {
     world_list(&w, NULL, 0);
     lease(1);
     world_run(&w,
@@ -291,8 +278,7 @@ static void test_a_lost_lease_is_no_completion(void **state) {
     assert_int_equal(rec_task(&w.rec, "1.1.0")->end, ORLOP__TASK_STATE__FAILED);
 }
 
-static void test_a_standby_without_max_loss_needs_the_lease_only_to_start(void **state) {
-    (void) state;
+static void test_a_standby_without_max_loss_needs_the_lease_only_to_start(void **) {
     world_list(&w, NULL, 0);
     lease(1);
     world_run(&w, &(struct world_task){
@@ -308,8 +294,7 @@ static void test_a_standby_without_max_loss_needs_the_lease_only_to_start(void *
     assert_int_equal(rec_task(&w.rec, "1.1.0")->state, TASK_PREPARING);
 }
 
-static void test_an_extension_counts_from_the_end_of_the_lease(void **state) {
-    (void) state;
+static void test_an_extension_counts_from_the_end_of_the_lease(void **) {
     world_list(&w, NULL, 0);
     lease(1);
     world_run(&w, &(struct world_task){
@@ -327,8 +312,7 @@ static void test_an_extension_counts_from_the_end_of_the_lease(void **state) {
 }
 
 /* SIGKILL would be a power cut for its file systems. */
-static void test_a_guest_writes_its_files_before_it_is_killed(void **state) {
-    (void) state;
+static void test_a_guest_writes_its_files_before_it_is_killed(void **) {
     world_list(&w, NULL, 0);
     struct world_task t = {.id = "1.1.0", .service = "web", .microvm = true};
     struct world_task other = {.id = "1.2.0", .service = "web", .microvm = true};
@@ -354,8 +338,7 @@ static void test_a_guest_writes_its_files_before_it_is_killed(void **state) {
 }
 
 /* What the agent knows of a machine's end is told, not its exit code. */
-static void test_an_end_that_is_explained_has_that_reason(void **state) {
-    (void) state;
+static void test_an_end_that_is_explained_has_that_reason(void **) {
     world_list(&w, NULL, 0);
     world_run(&w, &(struct world_task){.id = "1.1.0", .service = "web", .microvm = true});
     struct rec_entry e = {

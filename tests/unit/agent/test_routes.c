@@ -69,9 +69,8 @@ static struct err expect_steps(struct view *v, const char *const has[static ROUT
 }
 #define HAS(...) ((const char *const[ROUTE_DIFF_QUERIES]){__VA_ARGS__})
 
-static void test_servers_come_before_the_map_and_ready_comes_last(void **state) {
+static void test_servers_come_before_the_map_and_ready_comes_last(void **) {
     struct view v;
-    (void) state;
     view_init(&v);
     expect_steps(&v, HAS(""),
                  "add server b0/10.80.0.2-80-h1 10.80.0.2:80" POOL
@@ -83,10 +82,9 @@ static void test_servers_come_before_the_map_and_ready_comes_last(void **state) 
                  "");
 }
 
-static void test_who_leaves_goes_after_who_comes_and_is_deleted_later(void **state) {
+static void test_who_leaves_goes_after_who_comes_and_is_deleted_later(void **) {
     const char *map = READY "0x2 shop.test/api/ b7:tls:shop.test/api/:\n";
     struct view v;
-    (void) state;
     view_init(&v);
     expect_steps(
         &v, HAS(map, SERVER("b7", "10.80.0.3-80-h1", "0") SERVER("b7", "10.80.0.2-80-h1", "1")),
@@ -98,9 +96,8 @@ static void test_who_leaves_goes_after_who_comes_and_is_deleted_later(void **sta
                  "shutdown sessions server b7/10.80.0.3-80-h1;del server b7/10.80.0.3-80-h1;");
 }
 
-static void test_a_backend_with_another_apps_servers_is_not_taken(void **state) {
+static void test_a_backend_with_another_apps_servers_is_not_taken(void **) {
     struct view v;
-    (void) state;
     view_init(&v);
     v.service.n_endpoints = 0;
     expect_steps(&v, HAS(READY "0x2 old.test/ b0:tls\n", SERVER("b1", "10.80.4.2-80-h1", "0")),
@@ -109,9 +106,8 @@ static void test_a_backend_with_another_apps_servers_is_not_taken(void **state) 
                  "b1/10.80.4.2-80-h1;");
 }
 
-static void test_tasks_of_the_revision_before_keep_their_port(void **state) {
+static void test_tasks_of_the_revision_before_keep_their_port(void **) {
     struct view v;
-    (void) state;
     view_init(&v);
     v.endpoints[1].serving = true;
     v.name.older = &(Orlop__Route){.port = 81, .h2c = true};
@@ -124,10 +120,9 @@ static void test_tasks_of_the_revision_before_keep_their_port(void **state) {
                  " proto h2;enable server b7/10.80.0.3-81-h2;");
 }
 
-static void test_no_text_of_an_app_becomes_a_command(void **state) {
+static void test_no_text_of_an_app_becomes_a_command(void **) {
     static char *const paths[] = {"/a b", "/a;help", "/a\nhelp", "/%[src]", "/${X}", "/a\\", "/<<"};
     struct view v;
-    (void) state;
     view_init(&v);
     for (size_t i = 0; i < array_len(paths); i++) {
         v.route.path = paths[i];
@@ -139,12 +134,11 @@ static void test_no_text_of_an_app_becomes_a_command(void **state) {
     }
 }
 
-static void test_a_certificate_stays_until_its_successor_is_listed(void **state) {
+static void test_a_certificate_stays_until_its_successor_is_listed(void **) {
     static uint8_t junk[] = "no\n\nhelp\n";
     const char *map = READY "0x2 shop.test/api/ b0:tls:shop.test/api/:\n";
     char stored[128], listed[128];
     struct view v;
-    (void) state;
     view_init(&v);
     v.service.n_endpoints = 0;
     v.name.pem = (ProtobufCBinaryData){sizeof junk, junk};
@@ -161,10 +155,9 @@ static void test_a_certificate_stays_until_its_successor_is_listed(void **state)
                  "del ssl crt-list certificates shop.test_1;del ssl cert shop.test_1;");
 }
 
-static void test_routes_that_are_gone_make_room(void **state) {
+static void test_routes_that_are_gone_make_room(void **) {
     struct buf servers, want;
     struct view v;
-    (void) state;
     view_init(&v);
     buf_init(&servers, 1 << 20);
     buf_init(&want, 1 << 20);
@@ -178,12 +171,11 @@ static void test_routes_that_are_gone_make_room(void **state) {
     buf_fini(&want);
 }
 
-static void test_servers_that_keep_connections_are_tried_in_turns(void **state) {
+static void test_servers_that_keep_connections_are_tried_in_turns(void **) {
     enum { TURNS = 4, GONE = (TURNS - 1) * ROUTE_DIFF_DELETIONS + 1 };
     struct map tried = {0};
     struct route_table t;
     struct buf servers;
-    (void) state;
     buf_init(&servers, 1 << 20);
     for (int i = 0; i < GONE; i++) buf_printf(&servers, SERVER("b7", "s%d", "1"), i);
     assert_int_equal(table_make(&t, NULL, 0, &(Orlop__ViewProxy) ORLOP__VIEW_PROXY__INIT), 0);
@@ -207,12 +199,11 @@ static void test_servers_that_keep_connections_are_tried_in_turns(void **state) 
     buf_fini(&servers);
 }
 
-static void test_no_spelling_of_the_clients_address_is_passed_on(void **state) {
+static void test_no_spelling_of_the_clients_address_is_passed_on(void **) {
     static const char *const lines[] = {"del-header x-forwarded -m beg\n",
                                         "del-header x_forwarded -m beg\n", "del-header x_real_ip\n",
                                         "del-header x_real-ip\n", "del-header x-real_ip\n"};
     struct buf text;
-    (void) state;
     buf_init(&text, 1 << 20);
     config_write(
         &(struct config){80, 443, {3, -1, 4, -1}, CONFIG_FILES_MAX, 5, ROUTE_DIFF_BACKENDS}, &text);
@@ -222,9 +213,8 @@ static void test_no_spelling_of_the_clients_address_is_passed_on(void **state) {
     buf_fini(&text);
 }
 
-static void test_longer_paths_are_added_first_and_removed_last(void **state) {
+static void test_longer_paths_are_added_first_and_removed_last(void **) {
     struct view v, admin;
-    (void) state;
     view_init(&v);
     view_init(&admin);
     admin.route.path = "/api/admin";
@@ -239,9 +229,8 @@ static void test_longer_paths_are_added_first_and_removed_last(void **state) {
     expect_steps(&v, HAS(READY), "");
 }
 
-static void test_only_the_current_challenge_is_answered(void **state) {
+static void test_only_the_current_challenge_is_answered(void **) {
     struct view v;
-    (void) state;
     view_init(&v);
     v.service.n_routes = 0;
     v.proxy.thumbprint = "print";
@@ -251,7 +240,7 @@ static void test_only_the_current_challenge_is_answered(void **state) {
                  "new/ print\n;del map challenges /old/;");
 }
 
-static void test_auth_service_needs_the_tenant_a_network_and_the_port(void **state) {
+static void test_auth_service_needs_the_tenant_a_network_and_the_port(void **) {
     static const struct {
         char *app;
         uint32_t network, port;
@@ -261,7 +250,6 @@ static void test_auth_service_needs_the_tenant_a_network_and_the_port(void **sta
                  {"other@sso", 1, 90, false}, {"sso", 1, 90, false}};
     const Orlop__RouteForwardAuth wanted = {.service = "auth", .port = 90};
     Orlop__ViewService web = {.app = "acme@shop", .service = "web", .network = 1};
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         uint32_t port = cases[i].port;
         Orlop__ViewService auth = {.app = cases[i].app,
@@ -285,11 +273,10 @@ static void count_user(void *count, const char *user) {
     ++*(int *) count;
 }
 
-static void test_mutated_htpasswd_files_yield_only_valid_users(void **state) {
+static void test_mutated_htpasswd_files_yield_only_valid_users(void **) {
     static const char file[] = "\xef\xbb\xbf# staff\r\na:$apr1$salt$0123456789012345678901 \r\n\r\n"
                                "b:{SHA}012345678901234567890123456=";
     static const uint8_t bytes[] = "\n\r:$#2 \xff";
-    (void) state;
     for (size_t at = 0; at < sizeof file; at++)
         for (size_t i = 0; i < sizeof bytes; i++) {
             uint8_t copy[sizeof file];
@@ -304,7 +291,7 @@ static void test_mutated_htpasswd_files_yield_only_valid_users(void **state) {
 }
 
 /* integration/routes/traefik_labels.sh compares the results of valid expressions with Go's. */
-static void test_invalid_regexes_are_explained(void **state) {
+static void test_invalid_regexes_are_explained(void **) {
     static const char *const cases[][3] = {
         {"", "", "empty"},
         {"(a", "", "missing )"},
@@ -325,19 +312,17 @@ static void test_invalid_regexes_are_explained(void **state) {
     };
     struct route_regex compiled;
     struct err err;
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         assert_int_equal(route_regex_compile(cases[i][0], cases[i][1], &compiled, &err), -EINVAL);
         if (!strstr(err.text, cases[i][2])) fail_msg("%s", err.text);
     }
 }
 
-static void test_older_releases_refuse_or_close_a_route_with_cors(void **state) {
+static void test_older_releases_refuse_or_close_a_route_with_cors(void **) {
     Orlop__RouteCors cors = ORLOP__ROUTE_CORS__INIT;
     Orlop__RouteOptions o = ORLOP__ROUTE_OPTIONS__INIT;
     Orlop__Route route = {.options = &o}, *routes[] = {&route};
     Orlop__Service service = {.name = "web", .routes = routes, .n_routes = 1};
-    (void) state;
     o.cors = &cors;
     assert_int_equal(route_options_check(&o, NULL), -EINVAL);
     route_options_disable_on_old_nodes(&o);
@@ -352,10 +337,9 @@ static void test_older_releases_refuse_or_close_a_route_with_cors(void **state) 
     assert_non_null(route_options_disabled_reason(&o));
 }
 
-static void test_a_failed_peer_does_not_fail_every_health_url(void **state) {
+static void test_a_failed_peer_does_not_fail_every_health_url(void **) {
     struct route_health h = {
         .services = 2, .cut_off_services = 1, .nodes = 2, .unreachable_nodes = 1};
-    (void) state;
     assert_string_equal(route_health_state(&h), "ok");
     h.nodes = 3;
     assert_string_equal(route_health_state(&h), "ok");
@@ -387,7 +371,7 @@ static bool only_servers_differ(struct versions *v, Orlop__ViewService *other) {
     return server_changes_add(&v->changes, before, now, other ? 2 : 1);
 }
 
-static void test_a_new_replica_concerns_only_its_backend(void **state) {
+static void test_a_new_replica_concerns_only_its_backend(void **) {
     char servers[] = "1\n# be_id a b c d e f g\n" SERVER("b7", "10.80.0.2-80-h1", "0")
         SERVER("b7", "10.80.0.9-80-h1", "0");
     struct versions v;
@@ -395,7 +379,6 @@ static void test_a_new_replica_concerns_only_its_backend(void **state) {
     struct map backends = {0};
     struct route_table t;
     struct route_diff s;
-    (void) state;
     versions_init(&v);
     view_init(&other);
     other.service.id = 2;
@@ -417,12 +400,11 @@ static void test_a_new_replica_concerns_only_its_backend(void **state) {
     map_fini(&backends);
 }
 
-static void test_any_other_change_compares_all_routes(void **state) {
+static void test_any_other_change_compares_all_routes(void **) {
     Orlop__RouteOptions options = ORLOP__ROUTE_OPTIONS__INIT;
     Orlop__RouteForwardAuth auth = ORLOP__ROUTE_FORWARD_AUTH__INIT;
     struct versions v;
     struct view guarded;
-    (void) state;
     versions_init(&v);
     v.new.route.path = "/v2";
     assert_false(only_servers_differ(&v, NULL));

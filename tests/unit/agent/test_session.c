@@ -58,34 +58,27 @@ static struct world {
 
 /* --- stand-ins for parts of the agent -------------------------------------------------------- */
 
-uint64_t aview_applied_idx(const struct aview *v) {
-    (void) v;
+uint64_t aview_applied_idx(const struct aview *) {
     return astore_info(w.core.store)->idx;
 }
 
-size_t aview_taken_ports(const struct aview *v, Orlop__TakenPort ret[static PORTS_REPORTED_MAX]) {
-    (void) v;
+size_t aview_taken_ports(const struct aview *, Orlop__TakenPort ret[static PORTS_REPORTED_MAX]) {
     (void) ret;
     return 0;
 }
 
-size_t aview_crowded(struct aview *v, char *ret[static NET_CROWDED_MAX]) {
-    (void) v;
+size_t aview_crowded(struct aview *, char *ret[static NET_CROWDED_MAX]) {
     (void) ret;
     return 0;
 }
 
-void aview_report(struct aview *v, Orlop__Heartbeat *h) {
-    (void) v;
-    (void) h;
+void aview_report(struct aview *, Orlop__Heartbeat *) {
 }
 
-void aview_changed(struct aview *v) {
-    (void) v;
+void aview_changed(struct aview *) {
 }
 
-void afirewall_status(struct afirewall *f, Orlop__Firewall *ret) {
-    (void) f;
+void afirewall_status(struct afirewall *, Orlop__Firewall *ret) {
     orlop__firewall__init(ret);
 }
 
@@ -98,48 +91,35 @@ int __wrap_host_subnets_scan(struct host_subnets *ret, struct err *err) {
     return 0;
 }
 
-static void perform(void *ctx, const struct rec_action *action) {
-    (void) ctx;
-    (void) action;
+static void perform(void *, const struct rec_action *) {
 }
 
-static void settled(void *ctx) {
-    (void) ctx;
+static void settled(void *) {
     asession_open_due_streams(w.session);
 }
 
 static const struct core_ops core_ops = {.perform = perform, .settled = settled};
 
-static void on_members(void *ctx, const Orlop__Members *m) {
-    (void) ctx;
+static void on_members(void *, const Orlop__Members *m) {
     schedulers_set_members(w.schedulers, m);
 }
 
-static void on_answered(void *ctx, int64_t sent_ms, bool lease) {
-    (void) ctx;
-    (void) sent_ms;
+static void on_answered(void *, int64_t, bool lease) {
     w.leases += lease;
 }
 
 static const struct asession_ops session_ops = {.members = on_members, .answered = on_answered};
 
-static void conn_up(void *ctx, struct bus_conn *c) {
-    (void) ctx;
+static void conn_up(void *, struct bus_conn *c) {
     if (str_eq(bus_conn_peer(c).name, w.s[0].name)) w.first = c;
     asession_conn_up(w.session, c);
 }
 
-static void conn_down(void *ctx, struct bus_conn *c) {
-    (void) ctx;
+static void conn_down(void *, struct bus_conn *c) {
     if (w.session) asession_conn_down(w.session, c);
 }
 
-static void conn_request(void *ctx, struct bus_stream *s, uint32_t method, const uint8_t *body,
-                         size_t len) {
-    (void) ctx;
-    (void) method;
-    (void) body;
-    (void) len;
+static void conn_request(void *, struct bus_stream *s, uint32_t, const uint8_t *, size_t) {
     bus_fail(s, ENOSYS, "not here");
 }
 
@@ -148,10 +128,9 @@ static const struct schedulers_ops schedulers_ops = {
 
 /* --- the schedulers -------------------------------------------------------------------------- */
 
-static void on_up(void *ctx, struct bus_stream *stream, const uint8_t *body, size_t len) {
+static void on_up(void *ctx, struct bus_stream *, const uint8_t *body, size_t len) {
     struct scheduler *s = ctx;
     struct arena a;
-    (void) stream;
     arena_init(&a, 8 << 20);
     const Orlop__AgentUp *m = arena_unpack(&a, &orlop__agent_up__descriptor, body, len);
     if (m && m->what_case == ORLOP__AGENT_UP__WHAT_HELLO) {
@@ -180,13 +159,10 @@ static void on_closed(void *ctx, struct bus_stream *stream, const struct err *er
     if (s->session == stream) s->session = NULL;
 }
 
-static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *stream, uint32_t method,
-                       const uint8_t *body, size_t len) {
+static void on_request(void *ctx, struct bus_conn *, struct bus_stream *stream, uint32_t method,
+                       const uint8_t *, size_t) {
     static const struct bus_stream_ops ops = {.data = on_up, .closed = on_closed};
     struct scheduler *s = ctx;
-    (void) c;
-    (void) body;
-    (void) len;
     s->renewals += method == ORLOP__METHOD__RENEW;
     if (method != ORLOP__METHOD__SESSION) {
         bus_fail(stream, ENOSYS, "not here");
@@ -196,10 +172,8 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *stream,
     bus_stream_accept(stream, &ops, s);
 }
 
-static void on_down(void *ctx, struct bus_conn *c, const struct err *why) {
+static void on_down(void *ctx, struct bus_conn *, const struct err *) {
     struct scheduler *s = ctx;
-    (void) c;
-    (void) why;
     s->downs++;
 }
 
@@ -291,8 +265,7 @@ static void start_scheduler(struct scheduler *s, int i) {
     snprintf(s->address, sizeof s->address, "127.0.0.1:%d", bus_listener_port(s->listener));
 }
 
-static void writer_failed(void *ctx, const struct err *err) {
-    (void) ctx;
+static void writer_failed(void *, const struct err *err) {
     core_fatal(err->text, err->code);
 }
 
@@ -337,8 +310,7 @@ static void start_agent(void) {
     core_event(c, &(struct rec_event){.kind = REC_EV_LISTED}); /* the keeper has nothing */
 }
 
-static int set_up(void **state) {
-    (void) state;
+static int set_up(void **) {
     struct err err = {0};
     char dir[128];
     memset(&w, 0, sizeof w);
@@ -356,8 +328,7 @@ static int set_up(void **state) {
     return 0;
 }
 
-static int tear_down(void **state) {
-    (void) state;
+static int tear_down(void **) {
     asession_close(w.session);
     w.session = NULL;
     schedulers_close(w.schedulers);
@@ -381,8 +352,7 @@ static int tear_down(void **state) {
 
 /* --- tests ----------------------------------------------------------------------------------- */
 
-static void test_newest_welcome_is_the_session(void **state) {
-    (void) state;
+static void test_newest_welcome_is_the_session(void **) {
     UNTIL(w.s[0].hellos && w.s[1].hellos && w.s[2].hellos);
     welcome(&w.s[1], 1, 10);
     UNTIL(w.s[1].reports);
@@ -396,8 +366,7 @@ static void test_newest_welcome_is_the_session(void **state) {
     assert_int_equal(w.s[1].downs, 0);
 }
 
-static void test_lost_leader_gives_the_others_another_turn(void **state) {
-    (void) state;
+static void test_lost_leader_gives_the_others_another_turn(void **) {
     UNTIL(w.s[0].hellos && w.s[1].hellos && w.s[2].hellos);
     welcome(&w.s[2], 2, 3); /* a newer incarnation, whatever the number */
     UNTIL(w.s[2].reports);
@@ -410,8 +379,7 @@ static void test_lost_leader_gives_the_others_another_turn(void **state) {
     assert_int_equal(w.s[1].reported, 4);
 }
 
-static void test_no_lease_before_the_set_is_stored(void **state) {
-    (void) state;
+static void test_no_lease_before_the_set_is_stored(void **) {
     UNTIL(w.s[0].hellos && w.s[1].hellos && w.s[2].hellos);
     welcome(&w.s[1], 1, 10);
     UNTIL(w.s[1].beats);
@@ -426,8 +394,7 @@ static void test_no_lease_before_the_set_is_stored(void **state) {
 }
 
 /* A connection that is given up has its stream for a moment longer; another may come up before. */
-static void test_a_late_end_of_a_stream_is_its_own(void **state) {
-    (void) state;
+static void test_a_late_end_of_a_stream_is_its_own(void **) {
     UNTIL(w.s[0].hellos && w.s[1].hellos && w.s[2].hellos);
     struct bus_stream *old = w.s[0].session;
     asession_conn_down(w.session, w.first);
@@ -442,8 +409,7 @@ static void test_a_late_end_of_a_stream_is_its_own(void **state) {
     assert_int_equal(w.s[0].hellos, 2);
 }
 
-static void test_members_are_kept_and_followed(void **state) {
-    (void) state;
+static void test_members_are_kept_and_followed(void **) {
     struct err err = {0};
     struct arena a;
     const Orlop__Members *stored;
@@ -459,8 +425,7 @@ static void test_members_are_kept_and_followed(void **state) {
     arena_fini(&a);
 }
 
-static void test_no_heartbeat_waits_for_the_kernels_routes(void **state) {
-    (void) state;
+static void test_no_heartbeat_waits_for_the_kernels_routes(void **) {
     UNTIL(w.s[0].hellos && w.s[1].hellos && w.s[2].hellos && !w.core.jobs);
     assert_int_equal(uv_sem_init(&w.kernel, 0), 0);
     w.slow = w.moved = true;
@@ -474,7 +439,7 @@ static void test_no_heartbeat_waits_for_the_kernels_routes(void **state) {
 }
 
 /* A tenant's statuses change as often as it likes, and a node that says too much loses its session. */
-static void test_a_tenant_has_a_share_of_what_the_node_says(void **state) {
+static void test_a_tenant_has_a_share_of_what_the_node_says(void **) {
     static char loud[] = "loud@app", quiet[] = "quiet@app", own[] = "app";
     static struct task tasks[LOUD + 2];
     Orlop__Service service = ORLOP__SERVICE__INIT;
@@ -484,7 +449,6 @@ static void test_a_tenant_has_a_share_of_what_the_node_says(void **state) {
     const struct astore_task stored[3] = {{.owner = tenant_of(loud), .spec = &specs[0]},
                                           {.owner = tenant_of(quiet), .spec = &specs[1]},
                                           {.spec = &specs[2]}};
-    (void) state;
     UNTIL(w.s[0].hellos && w.s[1].hellos && w.s[2].hellos && !w.core.jobs);
     welcome(&w.s[1], 1, 10);
     UNTIL(w.s[1].reports);
@@ -520,15 +484,13 @@ static unsigned renew_with_first(void) {
     return w.s[1].renewals + w.s[2].renewals;
 }
 
-static void test_renewal_continues_without_a_removed_scheduler(void **state) {
-    (void) state;
+static void test_renewal_continues_without_a_removed_scheduler(void **) {
     unsigned before = renew_with_first();
     remove_first(&w.s[0], 9);
     UNTIL(w.s[1].renewals + w.s[2].renewals > before);
 }
 
-static void test_renewal_continues_without_a_lost_scheduler(void **state) {
-    (void) state;
+static void test_renewal_continues_without_a_lost_scheduler(void **) {
     unsigned before = renew_with_first();
     bus_listener_close(w.s[0].listener);
     UNTIL(w.s[1].renewals + w.s[2].renewals > before);

@@ -9,8 +9,7 @@
 
 #include "agent/network/listen_check.h"
 
-static void test_hear_takes_what_others_reach_from_the_silent_ports(void **state) {
-    (void) state;
+static void test_hear_takes_what_others_reach_from_the_silent_ports(void **) {
     struct task_ports p = {.silent = {80, 443}, .n_silent = 2};
     listen_check__record_listener(&p, 8080, false);
     listen_check__record_listener(&p, 9229, true); /* on loopback: the container's own affair */
@@ -24,8 +23,7 @@ static void test_hear_takes_what_others_reach_from_the_silent_ports(void **state
     assert_memory_equal(p.heard, heard, sizeof heard);
 }
 
-static void test_hear_remembers_as_many_ports_as_a_status_names(void **state) {
-    (void) state;
+static void test_hear_remembers_as_many_ports_as_a_status_names(void **) {
     struct task_ports p = {.silent = {80}, .n_silent = 1};
     for (uint32_t port = 1000; port < 1100; port++) listen_check__record_listener(&p, port, false);
     assert_int_equal(p.n_heard, LIMIT_STATUS_PORTS);
@@ -35,8 +33,7 @@ static void test_hear_remembers_as_many_ports_as_a_status_names(void **state) {
 }
 
 /* A rollout fails if the listener is not seen within 60 s. */
-static void test_slow_start_is_detected_within_a_second(void **state) {
-    (void) state;
+static void test_slow_start_is_detected_within_a_second(void **) {
     for (int64_t listens_ms = 1000; listens_ms < 60000; listens_ms += 1000) {
         int64_t seen_ms = 0;
         while (seen_ms < listens_ms) seen_ms += listen_check__interval_ms(seen_ms, true);
@@ -47,14 +44,12 @@ static void test_slow_start_is_detected_within_a_second(void **state) {
 
 static uv_sem_t go_on;
 
-static void hang(void *ctx) {
-    (void) ctx;
+static void hang(void *) {
     uv_sem_wait(&go_on);
 }
 
 /* A tenant may have a million listeners, and heartbeats and leases must not wait for a look at them. */
-static void test_a_look_waits_for_its_tenants_thread(void **state) {
-    (void) state;
+static void test_a_look_waits_for_its_tenants_thread(void **) {
     static struct core core;
     static struct task t = {.state = TASK_RUNNING};
     char app[] = "acme@shop";

@@ -25,8 +25,7 @@ static struct {
     bool in_time; /* all that was quick, while the others hung */
 } w;
 
-static void hang(void *ctx) {
-    (void) ctx;
+static void hang(void *) {
     uv_sem_wait(&w.answered);
 }
 
@@ -35,22 +34,18 @@ static void let_go(void) {
     uv_close((uv_handle_t *) &w.patience, NULL);
 }
 
-static void on_patience(uv_timer_t *t) {
-    (void) t;
+static void on_patience(uv_timer_t *) {
     let_go();
 }
 
-static void hung_over(void *ctx) {
-    (void) ctx;
+static void hung_over(void *) {
     w.over++;
 }
 
-static void nothing(void *ctx) {
-    (void) ctx;
+static void nothing(void *) {
 }
 
-static void quick_over(void *ctx) {
-    (void) ctx;
+static void quick_over(void *) {
     if (++w.quick_over < w.n_quick) return;
     w.in_time = w.over == 0;
     if (w.in_time) let_go();
@@ -68,8 +63,7 @@ static void queue_quick(enum core_work kind, const char *app) {
     core_queue_job(&w.core, kind, app, nothing, quick_over, NULL);
 }
 
-static int begin(void **state) {
-    (void) state;
+static int begin(void **) {
     memset(&w, 0, sizeof w);
     w.core.loop = &w.loop;
     if (uv_loop_init(&w.loop) < 0 || uv_sem_init(&w.answered, 0) < 0) return -1;
@@ -85,22 +79,19 @@ static void assert_quick(void) {
     assert_int_equal(w.core.jobs, 0);
 }
 
-static int end(void **state) {
-    (void) state;
+static int end(void **) {
     uv_sem_destroy(&w.answered);
     return uv_loop_close(&w.loop);
 }
 
-static void test_no_kind_of_work_waits_for_another(void **state) {
-    (void) state;
+static void test_no_kind_of_work_waits_for_another(void **) {
     queue_hung(CORE_REMOVALS, "", 4);
     queue_hung(CORE_TASKS, "", 9);
     queue_quick(CORE_QUERIES, "");
     assert_quick();
 }
 
-static void test_a_tenant_leaves_room(void **state) {
-    (void) state;
+static void test_a_tenant_leaves_room(void **) {
     queue_hung(CORE_TASKS, "acme@shop", 4);
     queue_hung(CORE_TASKS, "acme@blog", 2);
     queue_hung(CORE_REMOVALS, "acme@shop", 2);
@@ -110,8 +101,7 @@ static void test_a_tenant_leaves_room(void **state) {
     assert_quick();
 }
 
-static void test_a_tenants_questions_do_not_pile_up(void **state) {
-    (void) state;
+static void test_a_tenants_questions_do_not_pile_up(void **) {
     queue_hung(CORE_WALKS, "acme@shop", USAGE_FILES_WAITING_MAX); /* one has its thread */
     assert_true(usage_queue_has_capacity(&w.core, "acme@blog", true));
     queue_hung(CORE_WALKS, "acme@shop", 1);
@@ -124,8 +114,7 @@ static void test_a_tenants_questions_do_not_pile_up(void **state) {
 }
 
 /* A viewer's, who is of no tenant. */
-static void test_walks_do_not_pile_up(void **state) {
-    (void) state;
+static void test_walks_do_not_pile_up(void **) {
     queue_hung(CORE_WALKS, "", WORKQ_WALKS + WORKQ_WAITING_MAX);
     assert_false(usage_queue_has_capacity(&w.core, "shop", true));
     assert_true(usage_queue_has_capacity(&w.core, "shop", false));
@@ -133,8 +122,7 @@ static void test_walks_do_not_pile_up(void **state) {
     assert_quick();
 }
 
-static void test_looks_do_not_pile_up(void **state) {
-    (void) state;
+static void test_looks_do_not_pile_up(void **) {
     queue_hung(CORE_QUERIES, "", WORKQ_QUERIES + WORKQ_OTHERS_WAITING_MAX);
     bool has_room = usage_queue_has_capacity(&w.core, "shop", false);
     int admitted = workq_check_queue_limit(&w.core.threads[CORE_QUERIES], "", NULL);

@@ -34,9 +34,8 @@ static struct request_line parsed(const char *text) {
     return line;
 }
 
-static void test_lines(void **state) {
+static void test_lines(void **) {
     struct request_line line = parsed(SAMPLE);
-    (void) state;
     assert_int_equal(line.status, 502);
     assert_int_equal(line.latency_ms, 30);
     assert_int_equal(line.bytes, 312);
@@ -49,9 +48,8 @@ static void test_lines(void **state) {
     assert_int_equal(parsed("1 200 7 5 9 0 CD").status, 200);
 }
 
-static void test_mutated_lines_stay_in_bounds(void **state) {
+static void test_mutated_lines_stay_in_bounds(void **) {
     uint64_t seed = 1;
-    (void) state;
     for (int round = 0; round < 100000; round++) {
         size_t len = 1 + next_random(&seed) % strlen(SAMPLE);
         auto_free char *text = mem_dup(SAMPLE, len);
@@ -67,10 +65,9 @@ static void test_mutated_lines_stay_in_bounds(void **state) {
     }
 }
 
-static void test_weights_give_the_share(void **state) {
+static void test_weights_give_the_share(void **) {
     Orlop__Endpoint endpoints[60], *list[60];
     uint32_t addresses[60];
-    (void) state;
     for (uint32_t olds = 1; olds <= 40; olds++)
         for (uint32_t percent = 1; percent <= 50; percent++) {
             Orlop__ViewTraffic t = {.canary_percent = percent,
@@ -100,7 +97,7 @@ static void apply_view(struct meters *m, const Orlop__ViewService *s) {
     meters_remove_stale_routes(m);
 }
 
-static void test_meters_follow_the_view(void **state) {
+static void test_meters_follow_the_view(void **) {
     Orlop__Route route = ORLOP__ROUTE__INIT;
     Orlop__ViewRouteName name = {.route = &route}, *names[] = {&name};
     uint32_t addresses[] = {1, 2};
@@ -119,7 +116,6 @@ static void test_meters_follow_the_view(void **state) {
     struct request_owner owner;
     char id[ROUTE_KEY_MAX];
     SCOPED_ARENA(a, 1 << 20);
-    (void) state;
     route.host = "shop.test";
     route_key(&route, id);
     apply_view(&m, &s);

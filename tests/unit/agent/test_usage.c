@@ -22,8 +22,7 @@
 #include "streams.h"
 #include "world.h"
 
-static void test_stat(void **state) {
-    (void) state;
+static void test_stat(void **) {
     struct process_stat s;
     assert_true(
         process_parse_stat("42 (a) b) R) S 7 42 42 34816 42 4194560 100 0 0 0 150 50 0 0 20 "
@@ -39,11 +38,10 @@ static void test_stat(void **state) {
     assert_false(process_parse_stat("42 (sh) S 7", &s));
 }
 
-static void test_user(void **state) {
+static void test_user(void **) {
     static const char passwd[] = "root:x:0:0:root:/root:/bin/sh\nbroken\n:x:7:7::/:/bin/sh\n"
                                  "www-data:x:33:33:www:/var/www:/bin/sh\nodd:x:33x:33::/:/\n";
     char name[16];
-    (void) state;
     assert_int_equal(process_parse_uid("Name:\tsh\nUid:\t33\t33\t33\t33\nGid:\t1\n"), 33);
     assert_int_equal(process_parse_uid("Name:\tsh\n"), -1);
     process_lookup_user_name(passwd, 33, name, sizeof name);
@@ -56,9 +54,8 @@ static void test_user(void **state) {
     assert_string_equal(name, "1000");
 }
 
-static void test_accepted(void **state) {
+static void test_accepted(void **) {
     uint64_t n = 0;
-    (void) state;
     assert_true(process_parse_tcp_passive_opens(
         "Ip: A\nIp: 1\nTcp: MaxConn ActiveOpens PassiveOpens Fails\nTcp: -1 7 42 3\n", &n));
     assert_int_equal(n, 42);
@@ -68,9 +65,8 @@ static void test_accepted(void **state) {
     assert_false(process_parse_tcp_passive_opens("", &n));
 }
 
-static void test_net(void **state) {
+static void test_net(void **) {
     struct process_traffic received = {0}, sent = {0};
-    (void) state;
     process_parse_net(
         "Inter-|   Receive                                                |  Transmit\n"
         " face |bytes    packets errs drop fifo frame compressed multicast|bytes    packets errs "
@@ -92,8 +88,7 @@ static void test_net(void **state) {
     assert_int_equal(sent.v[1], 2);
 }
 
-static void test_io(void **state) {
-    (void) state;
+static void test_io(void **) {
     assert_int_equal(
         cgroup__sum_key_values("8:0 Read 10\n8:0 Write 5\n8:16 Read 7\nTotal 22\n", " Read "), 17);
     assert_int_equal(cgroup__sum_key_values(
@@ -113,13 +108,11 @@ static void serve(struct bus_stream *s, const uint8_t *body, size_t len) {
     requests_open(&node.agent, s, node.method, body, len);
 }
 
-static void hang(void *ctx) {
-    (void) ctx;
+static void hang(void *) {
     uv_sem_wait(&node.go_on);
 }
 
-static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
-    (void) ctx, (void) s;
+static void on_closed(void *, struct bus_stream *, const struct err *err) {
     node.refused += err->code == -EAGAIN;
 }
 
@@ -155,20 +148,18 @@ static void flood(uint32_t method, const ProtobufCMessage *tenants,
     uv_sem_destroy(&node.go_on);
 }
 
-static void test_a_tenants_requests_do_not_pile_up(void **state) {
+static void test_a_tenants_requests_do_not_pile_up(void **) {
     const Orlop__Empty others = ORLOP__EMPTY__INIT;
     Orlop__VolumeListRequest volumes = ORLOP__VOLUME_LIST_REQUEST__INIT;
-    (void) state;
     volumes.tenant = (char[]){"acme"};
     flood(ORLOP__METHOD__VOLUME_LIST, &volumes.base, &others.base);
 }
 
 /* It ends when it has no job, and who asks on and on would keep it from that. */
-static void test_a_node_that_has_halted_takes_no_more_work(void **state) {
+static void test_a_node_that_has_halted_takes_no_more_work(void **) {
     static const struct bus_stream_ops ops = {.closed = streams_on_closed};
     struct core *c = &node.agent.core;
     struct bus_stream *s;
-    (void) state;
     memset(&node, 0, sizeof node);
     node.method = ORLOP__METHOD__VOLUME_LIST;
     assert_int_equal(streams_open(serve), 0);
@@ -192,22 +183,19 @@ int __wrap_cgroup_list_processes(const char *parent, const char *name,
 int __real_process_open(pid_t pid, const char *sandbox);
 int __wrap_process_open(pid_t pid, const char *sandbox);
 
-int __wrap_cgroup_read_usage(const char *parent, const char *name, struct cgroup_usage *ret) {
-    (void) parent, (void) name;
+int __wrap_cgroup_read_usage(const char *, const char *, struct cgroup_usage *ret) {
     *ret = (struct cgroup_usage){0};
     return 0;
 }
 
-int __wrap_cgroup_read_stats(const char *parent, const char *name, struct cgroup_stats *ret) {
-    (void) parent, (void) name;
+int __wrap_cgroup_read_stats(const char *, const char *, struct cgroup_stats *ret) {
     *ret = (struct cgroup_stats){0};
     return 0;
 }
 
 /* Each container has this process, and had one whose number is now that of its parent. */
-int __wrap_cgroup_list_processes(const char *parent, const char *name,
-                                 void (*each)(pid_t pid, void *arg), void *arg) {
-    (void) parent, (void) name;
+int __wrap_cgroup_list_processes(const char *, const char *, void (*each)(pid_t pid, void *arg),
+                                 void *arg) {
     each(getpid(), arg);
     each(getppid(), arg);
     return 0;
@@ -219,17 +207,15 @@ int __wrap_process_open(pid_t pid, const char *sandbox) {
 }
 /* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
 
-static void on_answer(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
-    (void) ctx, (void) s;
+static void on_answer(void *, struct bus_stream *, const uint8_t *body, size_t len) {
     streams_append(body, len);
 }
 
-static void test_processes_tell_a_tenant_nothing_of_the_node(void **state) {
+static void test_processes_tell_a_tenant_nothing_of_the_node(void **) {
     static const struct bus_stream_ops ops = {.data = on_answer, .closed = streams_on_closed};
     static struct world w;
     Orlop__TaskUsageRequest q = ORLOP__TASK_USAGE_REQUEST__INIT;
     struct bus_stream *s;
-    (void) state;
     if (geteuid() != 0) skip();
     memset(&node, 0, sizeof node);
     world_init(&w, 1);
@@ -265,10 +251,9 @@ enum { FORWARDED = 8 << 10 }; /* more than the program's socket takes, less than
 static int program;           /* its listener, then its connection */
 
 /* The program sends nothing and reads nothing; the client sends all, and both say that this was all. */
-static void on_forwarded(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+static void on_forwarded(void *, struct bus_stream *s, const uint8_t *body, size_t len) {
     static uint8_t bytes[FORWARDED];
     Orlop__PortForwardData m = ORLOP__PORT_FORWARD_DATA__INIT;
-    (void) ctx;
     streams_append(body, len);
     if (streams.out_len == len) {
         auto_fd int listener = program;
@@ -278,14 +263,14 @@ static void on_forwarded(void *ctx, struct bus_stream *s, const uint8_t *body, s
     }
     m.data = (ProtobufCBinaryData){sizeof bytes, bytes};
     m.eof = true;
-    (void) !bus_send_pb(s, &m.base);
+    (void) bus_send_pb(s, &m.base);
 }
 
 static bool forwards_nothing(void) {
     return list_empty(&node.agent.port_forwards.others);
 }
 
-static void test_what_a_tenant_leaves_unread_keeps_the_place_of_its_forward(void **state) {
+static void test_what_a_tenant_leaves_unread_keeps_the_place_of_its_forward(void **) {
     static const struct bus_stream_ops ops = {
         .data = on_forwarded, .end = streams_on_end, .closed = streams_on_closed};
     static struct world w;
@@ -293,7 +278,6 @@ static void test_what_a_tenant_leaves_unread_keeps_the_place_of_its_forward(void
     Orlop__PortForwardRequest q = ORLOP__PORT_FORWARD_REQUEST__INIT;
     struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     struct bus_stream *s;
-    (void) state;
     if (geteuid() != 0) skip();
     program = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     assert_int_equal(setsockopt(program, SOL_SOCKET, SO_RCVBUF, &(int){2048}, sizeof(int)), 0);

@@ -13,14 +13,12 @@
 static char path[] = "/tmp/orlop-ledger-XXXXXX";
 static struct ledger *ledger;
 
-static int open_ledger(void **state) {
-    (void) state;
+static int open_ledger(void **) {
     ledger_free(ledger);
     return (ledger = ledger_new(path)) ? 0 : -1;
 }
 
-static int remove_ledger(void **state) {
-    (void) state;
+static int remove_ledger(void **) {
     ledger_free(ledger);
     ledger = NULL;
     return unlink(path);

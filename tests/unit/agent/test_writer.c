@@ -22,14 +22,11 @@ static struct {
     struct astore *store;
 } w;
 
-static void hang(uv_work_t *job) {
-    (void) job;
+static void hang(uv_work_t *) {
     uv_sem_wait(&w.answered);
 }
 
-static void after(uv_work_t *job, int status) {
-    (void) job;
-    (void) status;
+static void after(uv_work_t *, int) {
 }
 
 static void let_go(void) {
@@ -37,30 +34,26 @@ static void let_go(void) {
     uv_close((uv_handle_t *) &w.patience, NULL);
 }
 
-static void on_stored(void *ctx) {
-    (void) ctx;
+static void on_stored(void *) {
     w.stored_inc = astore_info(w.store)->inc;
     let_go();
 }
 
-static void on_patience(uv_timer_t *t) {
-    (void) t;
+static void on_patience(uv_timer_t *) {
     let_go();
 }
 
-static void fatal(void *ctx, const struct err *err) {
-    (void) ctx;
+static void fatal(void *, const struct err *err) {
     (void) err;
     abort();
 }
 
-static void test_full_pool(void **state) {
+static void test_full_pool(void **) {
     char dir[] = "/tmp/orlop-writer-XXXXXX";
     struct err err = {0};
     struct writer *writer;
     uv_loop_t loop;
     uv_work_t jobs[4]; /* as many as the pool has threads */
-    (void) state;
     assert_non_null(mkdtemp(dir));
     assert_int_equal(uv_loop_init(&loop), 0);
     assert_int_equal(uv_sem_init(&w.answered, 0), 0);

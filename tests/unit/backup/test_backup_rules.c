@@ -28,7 +28,7 @@ static int check(struct arena *a, const char *url, const char *credentials,
     return r < 0 ? r : check_backup_repository(m, err);
 }
 
-static void test_repository_errors_quote_no_secret(void **state) {
+static void test_repository_errors_quote_no_secret(void **) {
     static const char *const cases[][3] = {
         {"s3:host/b", "", "the repository needs AWS_ACCESS_KEY_ID"},
         {"s3:host/b", "AWS_ACCESS_KEY_ID=hidden", "the repository needs AWS_SECRET"},
@@ -53,7 +53,6 @@ static void test_repository_errors_quote_no_secret(void **state) {
     struct err err;
     char url[BACKUP_URL_MAX];
     SCOPED_ARENA(a, 1 << 20);
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         assert_int_equal(check(&a, cases[i][0], cases[i][1], &m, &err), -EINVAL);
         assert_true(str_starts(err.text, cases[i][2]));
@@ -70,7 +69,7 @@ static void test_repository_errors_quote_no_secret(void **state) {
                         "rest:https://***@host/x");
 }
 
-static void test_credentials_have_the_syntax_of_env_files(void **state) {
+static void test_credentials_have_the_syntax_of_env_files(void **) {
     static const char *const cases[][2] = {
         {KEYS "AWS_REGION=eu  # it's near", "eu"},
         {KEYS "AWS_REGION=e#u", "e#u"},
@@ -80,7 +79,6 @@ static void test_credentials_have_the_syntax_of_env_files(void **state) {
     };
     Orlop__BackupRepository m;
     SCOPED_ARENA(a, 1 << 20);
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         assert_int_equal(check(&a, "s3:host/b", cases[i][0], &m, NULL), 0);
         assert_int_equal(m.n_credentials, 3);
@@ -89,7 +87,7 @@ static void test_credentials_have_the_syntax_of_env_files(void **state) {
     }
 }
 
-static void test_random_credentials_are_rejected_or_single_lines(void **state) {
+static void test_random_credentials_are_rejected_or_single_lines(void **) {
     static const char *const words[] = {"\nB2_ACCOUNT_ID=",
                                         "\nB2_ACCOUNT_KEY=",
                                         "x",
@@ -104,7 +102,6 @@ static void test_random_credentials_are_rejected_or_single_lines(void **state) {
                                         "export ",
                                         "\xff"};
     unsigned seed = 1, accepted = 0;
-    (void) state;
     for (int round = 0; round < 50000; round++) {
         Orlop__BackupRepository m;
         struct buf text;
@@ -122,12 +119,11 @@ static void test_random_credentials_are_rejected_or_single_lines(void **state) {
     assert_true(accepted > 0);
 }
 
-static void test_retention_keeps_the_last_complete_backup(void **state) {
+static void test_retention_keeps_the_last_complete_backup(void **) {
     enum { N = 40 };
     Orlop__BackupInfo infos[N], *list[N];
     bool keep[N];
     unsigned seed = 2;
-    (void) state;
     for (int round = 0; round < 2000; round++) {
         const Orlop__BackupRetention policy = {.last = (uint32_t) round % 3,
                                                .daily = (uint32_t) round % 4};
@@ -151,7 +147,7 @@ static void test_retention_keeps_the_last_complete_backup(void **state) {
         assert_int_equal(keep[i], i >= 37 || i == 31 || i == 30 || i == 24);
 }
 
-static void test_expiry_keeps_used_and_foreign_snapshots(void **state) {
+static void test_expiry_keeps_used_and_foreign_snapshots(void **) {
     static const char *const tags[] = {"'orlop','backup=1','app=a'",
                                        "'orlop','backup=1','catalog'", /* only the data is used */
                                        "'orlop','backup=2','app=a'",   /* interrupted */
@@ -166,7 +162,6 @@ static void test_expiry_keeps_used_and_foreign_snapshots(void **state) {
     struct backup_index index;
     struct buf json;
     SCOPED_ARENA(a, 1 << 20);
-    (void) state;
     buf_init(&json, 1 << 16);
     buf_puts(&json, "[null,{'id':'--prune','tags':['orlop','backup=2']}");
     for (size_t i = array_len(tags); i-- > 0;)
@@ -195,7 +190,7 @@ static struct backup_index index_of(struct arena *a, const char *const *tags, si
     return index;
 }
 
-static void test_untagged_backups_stay_with_their_cluster(void **state) {
+static void test_untagged_backups_stay_with_their_cluster(void **) {
     static const char *const history[] = {"'catalog','backup=1'", /* a, before its upgrade */
                                           "'claim=1','owner=b'", "'catalog','backup=2','owner=b'",
                                           "'claim=2','owner=a','adopts-untagged'",
@@ -208,7 +203,6 @@ static void test_untagged_backups_stay_with_their_cluster(void **state) {
     auto_strv struct strv catalogs = {0}, data = {0};
     struct backup_claim claim;
     SCOPED_ARENA(a, 1 << 20);
-    (void) state;
     struct backup_index index = index_of(&a, history, 1);
     assert_int_equal(backup_check_owner(&index, &from_a, 1, NULL), 0);
     assert_int_equal(backup_check_owner(&index, &from_a, 0, NULL), -ESTALE);
@@ -233,23 +227,21 @@ static void test_untagged_backups_stay_with_their_cluster(void **state) {
     assert_int_equal(backup_select_latest(&index, &restored, &other)->number, 3);
 }
 
-static void test_simultaneous_claims_have_one_winner(void **state) {
+static void test_simultaneous_claims_have_one_winner(void **) {
     static const char *const claims[] = {"'claim=1','owner=a'", "'claim=1','owner=b'",
                                          "'claim=1','owner=a'"};
     SCOPED_ARENA(a, 1 << 20);
-    (void) state;
     for (size_t i = 0; i < 2; i++)
         assert_string_equal(index_of(&a, claims + i, 2).claims[1].owner, "b");
 }
 
-static void test_repaired_catalogs_count_once(void **state) {
+static void test_repaired_catalogs_count_once(void **) {
     static const char *const tags[] = {
         "'catalog','backup=1','time=1','repaired'", "'catalog','backup=1','time=1'",
         "'catalog','backup=2','time=2'", "'catalog','backup=2','time=2','repaired'"};
     const Orlop__BackupRetention policy = {.last = 1};
     auto_strv struct strv catalogs = {0}, data = {0};
     SCOPED_ARENA(a, 1 << 20);
-    (void) state;
     const struct backup_index index = index_of(&a, tags, array_len(tags));
     assert_int_equal(index.n_catalogs, 2);
     assert_true(str_ends(index.catalogs[0]->restic_id, "1"));
@@ -258,20 +250,19 @@ static void test_repaired_catalogs_count_once(void **state) {
     assert_true(catalogs.n == 2 && str_ends(catalogs.v[0], "1") && str_ends(catalogs.v[1], "0"));
 }
 
-static void test_backup_without_its_data_displaces_no_complete_one(void **state) {
+static void test_backup_without_its_data_displaces_no_complete_one(void **) {
     static const char *const tags[] = {"'backup=1','app=a'", "'catalog','backup=1','has=a'",
                                        "'catalog','backup=2','has=a'"};
     const Orlop__BackupRetention policy = {.last = 1};
     auto_strv struct strv expired = {0};
     SCOPED_ARENA(a, 1 << 20);
-    (void) state;
     const struct backup_index index = index_of(&a, tags, array_len(tags));
     assert_true(index.catalogs[0]->complete && !index.catalogs[1]->complete);
     assert_int_equal(backup_index_expired(&index, &policy, 2, &expired, &expired, NULL), 0);
     assert_int_equal(expired.n, 0);
 }
 
-static void test_uploads_are_found_after_their_id_has_changed(void **state) {
+static void test_uploads_are_found_after_their_id_has_changed(void **) {
     /* ID, original ID, node, time, and whether it was rewritten. The catalog has the ID "aa". */
     static const struct {
         const char *expected, *listed[3][5];
@@ -288,7 +279,6 @@ static void test_uploads_are_found_after_their_id_has_changed(void **state) {
     const Orlop__BackupApp app = {.status = &status, .backup = 7};
     const Orlop__BackupUpload upload = {.node = arena_strdup(&a, "n"),
                                         .restic_id = arena_strdup(&a, "aa")};
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         Orlop__BackupDataSnapshot snapshots[3], *list[3];
         Orlop__BackupDataSnapshots listed = {.snapshots = list};
@@ -308,7 +298,7 @@ static void test_uploads_are_found_after_their_id_has_changed(void **state) {
     }
 }
 
-static void test_errors_carry_the_cause(void **state) {
+static void test_errors_carry_the_cause(void **) {
 #define RETRY "Stat(<config/>) returned error, retrying after 1s: x509: unknown authority\n"
     static const char *const cases[][2] = {
         {RETRY RETRY RETRY "Fatal: unable to open config file: context canceled",
@@ -326,21 +316,19 @@ static void test_errors_carry_the_cause(void **state) {
          "cannot delete from the repository: timeout"},
     };
     struct err err;
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         assert_true(restic_output_to_error(cases[i][0], &err) < 0);
         assert_string_equal(err.text, cases[i][1]);
     }
 }
 
-static void test_label_errors_hide_no_other_error(void **state) {
+static void test_label_errors_hide_no_other_error(void **) {
 #define LABEL "ignoring error for /f: xattr.LRemove /t/f security.selinux: permission denied\n"
     static const char *const texts[] = {
         LABEL "ignoring error for /g: xattr.LSet /t/g security.selinux: invalid argument\n"
               "Fatal: There were 2 errors\n",
         LABEL "ignoring error for /g: no space left on device\nFatal: There were 2 errors\n",
         LABEL};
-    (void) state;
     for (size_t i = 0; i < array_len(texts); i++) {
         struct restic_messages m = {0};
         for (const char *c = texts[i]; *c; c++) restic_messages_add(&m, c, 1);
@@ -348,9 +336,8 @@ static void test_label_errors_hide_no_other_error(void **state) {
     }
 }
 
-static void test_restic_messages_become_one_printable_line(void **state) {
+static void test_restic_messages_become_one_printable_line(void **) {
     struct err err;
-    (void) state;
     assert_int_equal(restic_output_to_error("retrying\nFatal: no \033[1mluck\nmore", &err), -EIO);
     assert_string_equal(err.text, "restic: no ?[1mluck");
     assert_int_equal(restic_output_to_error("Fatal: wrong password or no key found\n", &err),
@@ -358,13 +345,12 @@ static void test_restic_messages_become_one_printable_line(void **state) {
     assert_int_equal(restic_output_to_error("", &err), -EIO);
 }
 
-static void test_failed_backups_are_retried_and_become_overdue(void **state) {
+static void test_failed_backups_are_retried_and_become_overdue(void **) {
     char daily[] = "@daily";
     const int64_t minute = 60000;
     Orlop__BackupSettings settings = {.schedule = daily, .since_unix_ms = DAY_MS / 2};
     Orlop__BackupRecord record = {.attempt_unix_ms = DAY_MS / 2, .failures = 1};
     const Orlop__BackupState m = {.settings = &settings, .record = &record};
-    (void) state;
     assert_int_equal(backups_next_ms(&m), DAY_MS); /* a manual backup is not retried */
     record.attempt_unix_ms = DAY_MS;
     assert_int_equal(backups_next_ms(&m), DAY_MS + minute);

@@ -118,8 +118,7 @@ static void expect_source_restored(struct snapstore_id tree, bool take_loose) {
     assert_string_equal(before, after);
 }
 
-static void test_random_trees_round_trip(void **state) {
-    (void) state;
+static void test_random_trees_round_trip(void **) {
     for (int round = 0; round < 5; round++) {
         const struct snapstore_id tree = export_source();
         assert_int_equal(import_files(tree, round % 2 ? IMPORT_CHUNKS : IMPORT_LOOSE, ""), 0);
@@ -129,11 +128,10 @@ static void test_random_trees_round_trip(void **state) {
     }
 }
 
-static void test_changed_files_are_detected(void **state) {
+static void test_changed_files_are_detected(void **) {
     static const char *const files[] = {"files/app/part/listing", "files/app/part/data/plain",
                                         "files/app/part/sparse.tar"};
     struct snapstore_tree tree;
-    (void) state;
     empty_source();
     folders_write("source/plain", 0, 70000);
     folders_write("source/sparse-1", 40 << 20, 70001);
@@ -153,9 +151,8 @@ static void test_changed_files_are_detected(void **state) {
         }
 }
 
-static void test_loose_files_are_moved_once(void **state) {
+static void test_loose_files_are_moved_once(void **) {
     struct stat downloaded, restored;
-    (void) state;
     empty_source();
     folders_write("source/file", 200000, 70000);
     const struct snapstore_id id = export_source();
@@ -170,10 +167,9 @@ static void test_loose_files_are_moved_once(void **state) {
     assert_int_equal(restore_tree(id, true, NULL), -EBADMSG);
 }
 
-static void test_loose_files_reach_another_store(void **state) {
+static void test_loose_files_reach_another_store(void **) {
     int ends[2], status;
     uint64_t bytes;
-    (void) state;
     empty_source();
     folders_write("source/file", 0, 70000);
     const struct snapstore_id id = export_source();
@@ -191,8 +187,7 @@ static void test_loose_files_reach_another_store(void **state) {
     expect_source_restored(id, true);
 }
 
-static void test_import_of_one_path(void **state) {
-    (void) state;
+static void test_import_of_one_path(void **) {
     empty_source();
     folders_write("source/a", 0, 100);
     folders_write("source/other", 0, 100);
@@ -220,11 +215,10 @@ static ssize_t read_from_view(struct snapstore_id tree, const char *file) {
     return n;
 }
 
-static void test_referenced_files_must_not_change(void **state) {
+static void test_referenced_files_must_not_change(void **) {
     static const char *const files[] = {"source/idle", "source/busy", "source/written",
                                         "source/removed", "source/fifo"};
     struct statfs fs;
-    (void) state;
     assert_int_equal(statfs(".", &fs), 0);
     /* On other file systems, all files are copied. */
     const size_t referenced = fs.f_type == EXT4_SUPER_MAGIC || fs.f_type == XFS_SUPER_MAGIC ||

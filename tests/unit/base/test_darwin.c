@@ -17,8 +17,7 @@
 #include "proto/platform/dirscan.h"
 #include "proto/platform/wire_errno.h"
 
-static void test_errno_values_of_macos(void **state) {
-    (void) state;
+static void test_errno_values_of_macos(void **) {
     assert_int_equal(darwin_errno_from_linux(ENOENT), 2);
     assert_int_equal(darwin_errno_from_linux(EAGAIN), 35);
     assert_int_equal(darwin_errno_from_linux(EDEADLK), 11);
@@ -29,8 +28,7 @@ static void test_errno_values_of_macos(void **state) {
     assert_int_equal(darwin_errno_to_linux(80), EIO); /* EAUTH */
 }
 
-static void test_every_errno_on_the_wire_survives_a_round_trip(void **state) {
-    (void) state;
+static void test_every_errno_on_the_wire_survives_a_round_trip(void **) {
     for (int code = 0; code <= 4095; code++)
         assert_int_equal(darwin_errno_to_linux(darwin_errno_from_linux(code)), code);
 }
@@ -60,8 +58,7 @@ static void append_to(const char *path) {
     assert_int_equal(fd_write_all(fd, "x", 1), 0);
 }
 
-static void test_scan_reports_changes_of_files(void **state) {
-    (void) state;
+static void test_scan_reports_changes_of_files(void **) {
     append_to("file");
     assert_int_equal(dirscan_add(&scan, "missing"), -ENOENT);
     assert_int_equal(dirscan_add(&scan, "file"), -ENOTDIR);
@@ -81,8 +78,7 @@ static void test_scan_reports_changes_of_files(void **state) {
     expect_events("");
 }
 
-static void test_scan_follows_directories(void **state) {
-    (void) state;
+static void test_scan_follows_directories(void **) {
     assert_int_equal(dirscan_add(&scan, "."), 1);
     assert_int_equal(mkdir("a", 0700), 0);
     expect_events("1+a/ ");
@@ -103,8 +99,7 @@ static void test_scan_follows_directories(void **state) {
     assert_int_equal(map_len(&scan.directories), 1);
 }
 
-static int reset_scan(void **state) {
-    (void) state;
+static int reset_scan(void **) {
     dirscan_fini(&scan);
     scan = (struct dirscan){0};
     return 0;

@@ -11,7 +11,7 @@
 
 #define MIB(n) (UINT64_C(n) << 20)
 
-static void test_level_and_text_name_what_is_short(void **state) {
+static void test_level_and_text_name_what_is_short(void **) {
     static const struct {
         struct disk_space disk;
         enum disk_level level;
@@ -27,7 +27,6 @@ static void test_level_and_text_name_what_is_short(void **state) {
         {{MIB(400), MIB(99), 9000, 0}, DISK_FULL, "99 of 400 MiB and 0 of 9000 inodes free"},
     };
     char text[DISK_TEXT_MAX];
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         assert_string_equal(disk_describe(&cases[i].disk, text), cases[i].text);
         assert_int_equal(disk_level(&cases[i].disk), cases[i].level);

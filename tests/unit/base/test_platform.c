@@ -22,10 +22,9 @@
 #include "proto/platform/mountinfo.h"
 #include "proto/platform/os_names.h"
 
-static void test_rejected_messages_leak_no_descriptors(void **state) {
+static void test_rejected_messages_leak_no_descriptors(void **) {
     int pair[2], ends[2], fd;
     char data[2];
-    (void) state;
     assert_int_equal(socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair), 0);
     assert_int_equal(pipe2(ends, O_CLOEXEC | O_NONBLOCK), 0);
     assert_int_equal(fd_send(pair[0], "ab", 2, (int[]){ends[1], ends[1]}, 2, 0), 2);
@@ -48,9 +47,8 @@ static void test_rejected_messages_leak_no_descriptors(void **state) {
     fd_close(&pair[1]);
 }
 
-static void test_missing_helper_can_be_stopped(void **state) {
+static void test_missing_helper_can_be_stopped(void **) {
     struct helper h;
-    (void) state;
     assert_int_equal(helper_start(&h, (const char *[]){"orlop-missing", NULL}, -1, NULL), -ENOENT);
     assert_int_equal(helper_stop(&h, 0), 0);
 }
@@ -59,10 +57,9 @@ static void store_status(void *ctx, int wait_status) {
     *(int *) ctx = wait_status;
 }
 
-static void test_watch_reaps_the_child(void **state) {
+static void test_watch_reaps_the_child(void **) {
     uv_loop_t loop;
     int status = 0;
-    (void) state;
     pid_t pid = fork();
     if (pid == 0) _exit(7);
     assert_true(pid > 0);
@@ -74,13 +71,12 @@ static void test_watch_reaps_the_child(void **state) {
     assert_int_equal(program_wait(pid), -ECHILD);
 }
 
-static void test_mountinfo_fields(void **state) {
+static void test_mountinfo_fields(void **) {
     char text[] = "36 35 98:0 /a\\134 /b\\040c rw master:1 - nfs host:/x rw,hard\n"
                   "37 35 98:0 / /truncated rw shared:2\n"
                   "38 35 0:9 / /t rw shared:2 - tmpfs  rw\n";
     char *rest = text;
     struct mountinfo m;
-    (void) state;
     assert_true(mountinfo_next(&rest, &m));
     assert_true(m.id == 36 && m.slave && !m.shared);
     assert_string_equal(m.root, "/a\\");
@@ -92,7 +88,7 @@ static void test_mountinfo_fields(void **state) {
     assert_false(mountinfo_next(&rest, &m));
 }
 
-static void test_names_have_the_numbers_of_linux(void **state) {
+static void test_names_have_the_numbers_of_linux(void **) {
     static const struct {
         const char *name;
         int number;
@@ -112,7 +108,6 @@ static void test_names_have_the_numbers_of_linux(void **state) {
                   {"rttime", RLIMIT_RTTIME},
                   {"sigpending", RLIMIT_SIGPENDING},
                   {"stack", RLIMIT_STACK}};
-    (void) state;
     for (size_t i = 0; i < sizeof limits / sizeof *limits; i++)
         assert_int_equal(os_rlimit(limits[i].name, NULL), limits[i].number);
     for (int i = 1; i <= SIGSYS; i++) assert_int_equal(os_signal(sigabbrev_np(i), NULL), i);

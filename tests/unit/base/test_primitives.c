@@ -13,8 +13,7 @@
 #include "proto/base/vec.h"
 #include "proto/model/tenant.h"
 
-static void test_ratelimit_allows_the_burst_and_then_the_rate(void **state) {
-    (void) state;
+static void test_ratelimit_allows_the_burst_and_then_the_rate(void **) {
     struct ratelimit r = {0};
     int allowed = 0;
     for (int64_t now = 0; now <= 1000; now++)
@@ -26,8 +25,7 @@ static void test_ratelimit_allows_the_burst_and_then_the_rate(void **state) {
     assert_int_equal(ratelimit_delay(&r, 5000, 1002000), 0);
 }
 
-static void test_backoff_doubles_up_to_the_maximum(void **state) {
-    (void) state;
+static void test_backoff_doubles_up_to_the_maximum(void **) {
     const int64_t expected[] = {3, 6, 12, 24, 25};
     int64_t delay = 0;
     for (uint64_t n = 0; n < 100; n++) {
@@ -37,8 +35,7 @@ static void test_backoff_doubles_up_to_the_maximum(void **state) {
     }
 }
 
-static void test_vector_is_unchanged_when_it_cannot_grow(void **state) {
-    (void) state;
+static void test_vector_is_unchanged_when_it_cannot_grow(void **) {
     VEC(size_t) a = {0};
     while (a.n < 1000 || a.n < a.cap) ensure(vec_push(&a, a.n) == 0);
     mem_fail_after(1);
@@ -57,13 +54,11 @@ static void free_on_third_call(void *timer) {
     mem_free(timer);
 }
 
-static void never(void *ctx) {
-    (void) ctx;
+static void never(void *) {
     fail();
 }
 
-static void test_timer_may_be_freed_in_its_callback(void **state) {
-    (void) state;
+static void test_timer_may_be_freed_in_its_callback(void **) {
     uv_loop_t loop;
     struct timer *once = mem_zalloc(sizeof *once), *often = mem_zalloc(sizeof *often);
     struct timer stopped = {0}, background = {.background = true};
@@ -82,8 +77,7 @@ static void test_timer_may_be_freed_in_its_callback(void **state) {
     assert_int_equal(uv_loop_close(&loop), 0);
 }
 
-static void test_tenant_id_matches_only_its_own_names(void **state) {
-    (void) state;
+static void test_tenant_id_matches_only_its_own_names(void **) {
     struct tenant_id acme = tenant_of("acme@shop"), none = tenant_of("shop");
     assert_true(acme.set && !none.set && tenant_of("@shop").set);
     assert_string_equal(acme.name, "acme");

@@ -57,13 +57,11 @@ static void test_relay_passes_on_what_came_before_it(void **state) {
     assert_false(r->recs[1].torn);
 }
 
-static bool is_ended(struct rig *r, void *arg) {
-    (void) r;
+static bool is_ended(struct rig *, void *arg) {
     return ((const struct rec *) arg)->ends > 0;
 }
 
-static void count_end(void *ctx, struct bus_stream *s) {
-    (void) s;
+static void count_end(void *ctx, struct bus_stream *) {
     ((struct rec *) ctx)->ends++;
 }
 
@@ -129,10 +127,9 @@ static void test_relay_stops_the_sender_of_a_slow_reader(void **state) {
     assert_false(r->recs[0].torn);
 }
 
-static bool closed_enough(struct rig *r, void *arg) {
+static bool closed_enough(struct rig *, void *arg) {
     const struct rec *recs = arg;
     size_t n = 0;
-    (void) r;
     for (size_t i = 0; i < RELAYS; i++) n += recs[i].closed;
     return n >= RELAYS - RELAYS_KEPT;
 }
@@ -170,9 +167,8 @@ static void test_relays_together_keep_no_more_than_their_bound(void **state) {
 
 enum { SMALL = BUS_WINDOW / 4, SMALL_RELAYS = BUS_RELAY_BYTES / SMALL };
 
-static bool has_sent_or_ended(struct rig *r, void *arg) {
+static bool has_sent_or_ended(struct rig *, void *arg) {
     const struct rec *rec = arg;
-    (void) r;
     return !rec->to_send || rec->closed;
 }
 
@@ -191,8 +187,7 @@ static void relay_unread(struct rig *r, struct rec *rec, size_t n) {
     if (!rec->closed) assert_true(rig_until(r, has_all, &readers));
 }
 
-static bool is_dialed(struct rig *r, void *arg) {
-    (void) arg;
+static bool is_dialed(struct rig *r, void *) {
     return bus_conn_is_up(r->dialed);
 }
 

@@ -38,8 +38,7 @@ static bool have_come(struct rig *r, void *arg) {
     return r->accepted_ups >= *(const unsigned *) arg;
 }
 
-static bool is_bounded(struct rig *r, void *arg) {
-    (void) arg;
+static bool is_bounded(struct rig *r, void *) {
     return r->accepted_ups - r->accepted_downs <= STRANGERS_MAX;
 }
 
@@ -47,8 +46,7 @@ static void note_closed(void *ctx) {
     *(bool *) ctx = true;
 }
 
-static bool is_true(struct rig *r, void *arg) {
-    (void) r;
+static bool is_true(struct rig *, void *arg) {
     return *(const bool *) arg;
 }
 
@@ -74,8 +72,7 @@ static void test_strangers_leave_room_for_members(void **state) {
     assert_echo(r);
 }
 
-static bool one_has_left(struct rig *r, void *arg) {
-    (void) arg;
+static bool one_has_left(struct rig *r, void *) {
     return r->accepted_downs > 0;
 }
 
@@ -166,13 +163,11 @@ static struct bus_conn *dial_more(struct rig *r, const struct identity *id, stru
     return r->accepted;
 }
 
-static void never_ends(void *ctx, struct bus_stream *s) {
-    (void) s;
+static void never_ends(void *ctx, struct bus_stream *) {
     ++*(unsigned *) ctx;
 }
 
-static bool has_all(struct rig *r, void *arg) {
-    (void) r;
+static bool has_all(struct rig *, void *arg) {
     return *(const unsigned *) arg == STREAMS_USER;
 }
 
@@ -366,17 +361,14 @@ static void test_those_whom_nobody_trusts_take_turns(void **state) {
     identity_free(ann);
 }
 
-static void do_nothing(struct mail *m) {
-    (void) m;
+static void do_nothing(struct mail *) {
 }
 
-static bool has_two(struct rig *r, void *arg) {
-    (void) r;
+static bool has_two(struct rig *, void *arg) {
     return ((struct mail_lane *) arg)->first->next != NULL;
 }
 
-static bool is_served(struct rig *r, void *arg) {
-    (void) r;
+static bool is_served(struct rig *, void *arg) {
     return !((struct mail_lane *) arg)->first;
 }
 

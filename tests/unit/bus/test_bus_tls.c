@@ -50,8 +50,7 @@ static void test_expired_certificate_has_a_name_and_no_role(void **state) {
     identity_free(old);
 }
 
-static bool dial_failed(struct rig *r, void *arg) {
-    (void) arg;
+static bool dial_failed(struct rig *r, void *) {
     return r->dial_failures > 0 || r->downs > 0;
 }
 
@@ -93,10 +92,9 @@ static void test_a_curve_that_is_spelled_out_is_not_read(void **state) {
     identity_free(eve);
 }
 
-static void test_nor_is_it_in_a_request_to_join(void **state) {
+static void test_nor_is_it_in_a_request_to_join(void **) {
     auto_free char *key = key_that_spells_out_its_curve(), *request = NULL;
     uint8_t hash[CERT_KEY_LEN];
-    (void) state;
     assert_int_equal(cert_create_csr(key, &request, NULL), 0);
     assert_int_equal(cert_csr_key_hash(request, hash, NULL), -EBADMSG);
 }
@@ -287,9 +285,8 @@ static void test_who_speaks_no_tls_is_closed(void **state) {
     assert_true(rig_until(r, is_closed, &silent)); /* WIRE_SHAKE_MS */
 }
 
-static bool has_a_caller(struct rig *r, void *arg) {
+static bool has_a_caller(struct rig *, void *arg) {
     int *fds = arg;
-    (void) r;
     if (fds[1] < 0) fds[1] = accept4(fds[0], NULL, NULL, SOCK_CLOEXEC);
     return fds[1] >= 0;
 }

@@ -126,16 +126,14 @@ static void test_a_little_data_buys_no_keys(void **state) {
     assert_int_equal(receive(e, &n), -EPROTO);
 }
 
-static int give_inner(void *ctx, const struct bus_peer *who) {
+static int give_inner(void *ctx, const struct bus_peer *) {
     int ends[2];
-    (void) who;
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends), 0);
     *(int *) ctx = ends[1];
     return ends[0];
 }
 
-static void is_not_over(void *ctx) {
-    (void) ctx;
+static void is_not_over(void *) {
     fail();
 }
 
@@ -206,9 +204,8 @@ static void test_the_address_with_most_handshakes_makes_room(void **state) {
 }
 
 /* queues.c ends a node whose buffer is larger. */
-static void test_what_may_wait_fits_the_queue(void **state) {
+static void test_what_may_wait_fits_the_queue(void **) {
     struct wire_bytes b = {0};
-    (void) state;
     assert_non_null(bytes_append_uninitialized(&b, BUS_QUEUE_BYTES - (1 << 20)));
     b.at = (BUS_QUEUE_BYTES / 2) - 1;
     assert_non_null(bytes_append_uninitialized(&b, BUS_FRAME_MAX));

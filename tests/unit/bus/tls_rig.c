@@ -7,8 +7,7 @@
 struct authority ours, theirs;
 struct identity *scheduler, *node, *stranger, *foreigner;
 
-int make_identities(void **state) {
-    (void) state;
+int make_identities(void **) {
     authority_init(&ours);
     authority_init(&theirs);
     scheduler = authority_issue(&ours, ROLE_SCHEDULER, "alpha", 0);
@@ -18,8 +17,7 @@ int make_identities(void **state) {
     return 0;
 }
 
-int forget_identities(void **state) {
-    (void) state;
+int forget_identities(void **) {
     identity_free(scheduler);
     identity_free(node);
     identity_free(stranger);
@@ -46,8 +44,7 @@ void assert_echo(struct rig *r) {
     assert_int_equal(rec.bytes, 1);
 }
 
-bool is_down(struct rig *r, void *arg) {
-    (void) arg;
+bool is_down(struct rig *r, void *) {
     return r->downs > 0;
 }
 
@@ -66,9 +63,8 @@ int plain_connect(const struct rig *r) {
     return connect_from(r, INADDR_LOOPBACK);
 }
 
-bool is_closed(struct rig *r, void *arg) {
+bool is_closed(struct rig *, void *arg) {
     char c[64];
-    (void) r;
     ssize_t n = recv(*(int *) arg, c, sizeof c, MSG_DONTWAIT);
     return n == 0 || (n < 0 && errno != EAGAIN);
 }

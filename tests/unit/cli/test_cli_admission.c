@@ -10,8 +10,7 @@
 #include "cli/client/enroll.h"
 #include "proto/base/mem.h"
 
-static void test_addresses_have_a_port_and_ipv6_has_brackets(void **state) {
-    (void) state;
+static void test_addresses_have_a_port_and_ipv6_has_brackets(void **) {
     static const struct {
         const char *typed, *full, *shorter;
     } cases[] = {

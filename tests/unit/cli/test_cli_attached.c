@@ -49,7 +49,7 @@ static void make(struct app *a, Orlop__TaskState first, Orlop__TaskState second)
     a->now.exists = true;
 }
 
-static void test_attached_ends_as_it_is_asked_for(void **state) {
+static void test_attached_ends_as_it_is_asked_for(void **) {
     static const struct {
         Orlop__TaskState first, second;
         enum attached_end end;
@@ -66,7 +66,6 @@ static void test_attached_ends_as_it_is_asked_for(void **state) {
     };
     char *names[] = {service};
     const struct strv web = {.v = names, .n = 1}, none = {0};
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         struct app a, before;
         int code = -1;
@@ -84,13 +83,12 @@ static void test_attached_ends_as_it_is_asked_for(void **state) {
     }
 }
 
-static void test_attached_ends_when_nothing_can_come(void **state) {
+static void test_attached_ends_when_nothing_can_come(void **) {
     char *names[] = {service};
     const struct strv web = {.v = names, .n = 1}, none = {0};
     struct attached how = {.services = &web, .shown = &web, .jobs = &none};
     struct app a;
     int code;
-    (void) state;
     make(&a, ORLOP__TASK_STATE__PENDING, ORLOP__TASK_STATE__PENDING);
     assert_false(attached_should_exit(&how, &a.now, &code));
     a.task[0].waiting = a.task[1].waiting = waits;
@@ -103,9 +101,8 @@ static void test_attached_ends_when_nothing_can_come(void **state) {
     assert_true(attached_should_exit(&how, &a.now, &code));
 }
 
-static void test_started_is_what_has_run_since(void **state) {
+static void test_started_is_what_has_run_since(void **) {
     struct app a, before;
-    (void) state;
     make(&a, ORLOP__TASK_STATE__RUNNING, ORLOP__TASK_STATE__COMPLETE);
     assert_int_equal(started_progress(NULL, &a.web, &a.task[0]), PROGRESS_DONE);
     assert_int_equal(started_progress(NULL, &a.web, &a.task[1]), PROGRESS_DONE);

@@ -29,11 +29,10 @@
 
 /* ---- without a Compose file ---- */
 
-static void test_a_folder_or_services_are_built_by_what_is_there(void **state) {
+static void test_a_folder_or_services_are_built_by_what_is_there(void **) {
     char dir[] = "/tmp/build-folder-XXXXXX", before[4096];
     struct strv services = {0};
     struct build_dir_options none = {0}, target = {.target = "x"};
-    (void) state;
     assert_non_null(getcwd(before, sizeof before));
     assert_non_null(mkdtemp(dir));
     assert_int_equal(chdir(dir) + mkdir("web", 0700) + mkdir("lib", 0700), 0);
@@ -75,7 +74,7 @@ static bool has(const struct strv *l, const char *option, const char *value) {
     return false;
 }
 
-static void test_call_keeps_secrets_out_of_the_arguments(void **state) {
+static void test_call_keeps_secrets_out_of_the_arguments(void **) {
     char *args_in[] = {(char[]){"TOKEN=hidden"},
                        (char[]){"PATH=/x"},
                        (char[]){"GODEBUG=x"},
@@ -104,7 +103,6 @@ static void test_call_keeps_secrets_out_of_the_arguments(void **state) {
                                   .files_max = 5,
                                   .processes_max = UINT64_MAX};
     struct strv args = {0}, env = {0};
-    (void) state;
     buildah_build_args(&b, &p, &args, &env);
     assert_false(strv_has(&args, "--build-arg"));
     assert_true(has(&args, "--secret", "id=a,src=/file"));
@@ -122,7 +120,7 @@ static void test_call_keeps_secrets_out_of_the_arguments(void **state) {
     strv_fini(&env);
 }
 
-static void test_call_knows_which_image_is_missing(void **state) {
+static void test_call_knows_which_image_is_missing(void **) {
     static const char *const cases[][2] = {
         {"Error: creating build container: ghcr.io/a/b:1: image not known", "ghcr.io/a/b:1"},
         {"Error: COPY --from=bar: no stage or image found with that name", "bar"},
@@ -132,7 +130,6 @@ static void test_call_knows_which_image_is_missing(void **state) {
          "b2"},
         {"Error: building at STEP \"RUN exit 7\": while running runtime: exit status 7", NULL},
     };
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         auto_free char *name = buildah_missing_image(cases[i][0]);
         if (cases[i][1])
@@ -145,7 +142,7 @@ static void test_call_knows_which_image_is_missing(void **state) {
 /* ---- what a step may reach ---- */
 
 /* STATE is "/a b", and the context lies on the machine's root, which is an overlay. */
-static void test_a_step_mounts_what_is_of_its_build(void **state) {
+static void test_a_step_mounts_what_is_of_its_build(void **) {
     static const char table[] =
         "1 0 0:1 / / rw - overlay overlay rw\n"
         "2 1 8:1 /sub /a\\040b rw shared:1 - ext4 /dev/sda1 rw\n"
@@ -176,7 +173,6 @@ static void test_a_step_mounts_what_is_of_its_build(void **state) {
         {"8:1 /sub/build/cache/overlay/2/diff", true, false, false},
         {"8:1 /build/tmp/buildah-cache/root", true, false, true},
     };
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         const struct mount_source o = {"/a b/build/tmp/buildah1/mnt/t", 9, cases[i].folder,
                                        cases[i].of_cache};
@@ -188,13 +184,12 @@ static void test_a_step_mounts_what_is_of_its_build(void **state) {
     }
 }
 
-static void test_a_step_reaches_no_container_and_no_metadata(void **state) {
+static void test_a_step_reaches_no_container_and_no_metadata(void **) {
     char routes[] = "old0\t00000000\t010200C0\t0003\t0\t0\t0\t00000000\t0\t0\t0\n"
                     "olt1\t02071DAC\t00000000\t0005\t0\t0\t0\tFFFFFFFF\t0\t0\t0\n"
                     "olx0\t1000500A\t020200C0\t0003\t0\t0\t0\tF0FFFFFF\t0\t0\t0\n"
                     "olx0\t10071DAC\t020200C0\t0003\t0\t0\t0\tF0FFFFFF\t0\t0\t0\n";
     struct buf closed;
-    (void) state;
     buf_init(&closed, 4096);
     build_net_format_block_routes(routes, &POOLS_FIXED, &closed);
     assert_string_equal(buf_str(&closed), "route replace prohibit 169.254.0.0/16\n"
@@ -288,11 +283,10 @@ static bool builds_on(const char *dir, const Orlop__ImageListAnswer *all, size_t
 }
 
 /* Anybody can make an image of the layers of a public one. */
-static void test_a_tenants_image_is_no_base_unless_it_is_named(void **state) {
+static void test_a_tenants_image_is_no_base_unless_it_is_named(void **) {
     enum { ELSEWHERE, TENANTS, OURS, IMAGES };
     char dir[] = "/tmp/orlop-result-XXXXXX";
     Orlop__ImageInfo infos[IMAGES], *each[IMAGES];
-    (void) state;
     if (geteuid() != 0) skip();
     assert_non_null(mkdtemp(dir));
     auto_free char *diff = mem_printf("sha256:%064d", 1), *away = mem_printf("sha256:%064d", 2);
@@ -316,10 +310,9 @@ static void test_a_tenants_image_is_no_base_unless_it_is_named(void **state) {
 }
 
 /* Nor is one that an administrator has pulled, whatever it says of the same layers. */
-static void test_a_pulled_image_is_no_base_unless_from_names_it(void **state) {
+static void test_a_pulled_image_is_no_base_unless_from_names_it(void **) {
     char dir[] = "/tmp/orlop-result-XXXXXX";
     Orlop__ImageInfo infos[2], *each[2];
-    (void) state;
     assert_non_null(mkdtemp(dir));
     auto_free char *diff = mem_printf("sha256:%064d", 1);
     auto_free char *wrong = blob_in(dir, mem_strdup("[1]"), false);
@@ -339,12 +332,11 @@ static void test_a_pulled_image_is_no_base_unless_from_names_it(void **state) {
 }
 
 /* A plain node says that an image of this machine has another name, and a layer that is a path. */
-static void test_a_list_says_neither_names_nor_layers(void **state) {
+static void test_a_list_says_neither_names_nor_layers(void **) {
     char dir[] = "/tmp/orlop-build-XXXXXX", hex[FILES_HEX], config[FILES_HEX], digest[80];
     struct build_base b = {0};
     struct err err = {0};
     struct arena a;
-    (void) state;
     assert_non_null(mkdtemp(dir));
     arena_init(&a, 1 << 20);
     snprintf(b.dir, sizeof b.dir, "%s/base", dir);
@@ -385,11 +377,10 @@ static void test_a_list_says_neither_names_nor_layers(void **state) {
     assert_int_equal(fd_remove_tree(AT_FDCWD, dir), 0);
 }
 
-static void test_no_link_leads_out_of_the_context(void **state) {
+static void test_no_link_leads_out_of_the_context(void **) {
     char dir[] = "/tmp/orlop-build-XXXXXX";
     struct strv none = {0}, found = {0};
     struct err err = {0};
-    (void) state;
     assert_non_null(mkdtemp(dir));
     auto_fd int at = open(dir, O_PATH | O_CLOEXEC);
     auto_free char *context = mem_printf("%s/app", dir), *views = mem_printf("%s/views", dir),
@@ -410,8 +401,7 @@ static void test_no_link_leads_out_of_the_context(void **state) {
     assert_int_equal(fd_remove_tree(AT_FDCWD, dir), 0);
 }
 
-static void test_a_step_has_no_keyring_and_no_user_namespace(void **state) {
-    (void) state;
+static void test_a_step_has_no_keyring_and_no_user_namespace(void **) {
     json_t *profile = json_pack("{s:[{s:[s,s,s], s:s}, {s:[s,s], s:s}]}", "syscalls", "names",
                                 "keyctl", "read", "clone", "action", "SCMP_ACT_ALLOW", "names",
                                 "clone3", "socket", "action", "SCMP_ACT_ALLOW");

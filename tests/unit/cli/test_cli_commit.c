@@ -22,7 +22,7 @@ static const char *config_after(const char *line) {
     return text;
 }
 
-static void test_changes(void **state) {
+static void test_changes(void **) {
     static const char *const cases[][2] = {
         {"ENV A=1 B=2", "{\"Env\":[\"PATH=/bin\",\"A=1\",\"B=2\"]}"},
         {"env PATH=/a:/b", "{\"Env\":[\"PATH=/a:/b\"]}"},
@@ -37,15 +37,13 @@ static void test_changes(void **state) {
         {"USER \xff", "refused"},
         {"RUN true", "refused"},
     };
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++)
         assert_string_equal(config_after(cases[i][0]), cases[i][1]);
 }
 
-static void test_a_member_of_another_type_is_replaced(void **state) {
+static void test_a_member_of_another_type_is_replaced(void **) {
     json_t *config =
         json_pack("{s:i, s:[], s:s, s:b}", "Env", 1, "Labels", "Volumes", "v", "ExposedPorts", 1);
-    (void) state;
     assert_true(commit_apply_instruction(config, "LABEL a=b") &&
                 commit_apply_instruction(config, "ENV A=1") &&
                 commit_apply_instruction(config, "VOLUME /v") &&

@@ -82,11 +82,10 @@ static void escape(const char *text, char *ret, size_t size) {
     ret[n] = 0;
 }
 
-static void on_verb(void *ctx, const struct usage *u, const struct opt *opts, int n) {
+static void on_verb(void *ctx, const struct usage *, const struct opt *opts, int n) {
     struct seen *s = ctx;
     char line[200], name[100], escaped[200];
     auto_free char *page = page_of(s);
-    (void) u;
     s->verbs++;
     snprintf(line, sizeof line, "%s --", s->path + 1);
     for (int i = 0; i < n; i++) {
@@ -114,10 +113,9 @@ static void on_group(void *ctx, const struct cli_command *verbs) {
     }
 }
 
-static void test_whole(void **state) {
+static void test_whole(void **) {
     struct seen s = {.dir = "/tmp/orlop-manual-XXXXXX"};
     struct cli cli = {0};
-    (void) state;
     assert_non_null(mkdtemp(s.dir));
     assert_int_equal(man_write(&cli, s.dir), 0);
     s.reader = (struct cli_reader){on_verb, on_group, &s};
@@ -129,8 +127,7 @@ static void test_whole(void **state) {
     assert_int_equal(system(command), 0);
 }
 
-static void test_places(void **state) {
-    (void) state;
+static void test_places(void **) {
     assert_true(has("u", "up"));
     assert_false(has("u", "down"));
     assert_true(has("volume ", "prune"));
@@ -145,11 +142,10 @@ static void test_places(void **state) {
 }
 
 /* Without a scheduler, from the file alone. */
-static void test_services(void **state) {
+static void test_services(void **) {
     char dir[] = "/tmp/orlop-complete-XXXXXX", file[64], line[128];
     static const char text[] =
         "services: {web: {image: a}, db: {image: b, profiles: [late, 'late;id']}}\n";
-    (void) state;
     assert_non_null(mkdtemp(dir));
     snprintf(file, sizeof file, "%s/compose.yaml", dir);
     assert_int_equal(fd_replace_file(AT_FDCWD, file, text, strlen(text), 0600), 0);

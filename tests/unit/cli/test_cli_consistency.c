@@ -26,8 +26,7 @@ static struct cli cli;
 static char path[PATH_BYTES];
 static unsigned violations;
 
-static void record_command(void *ctx, const struct usage *u, const struct opt *opts, int n) {
-    (void) ctx, (void) u;
+static void record_command(void *, const struct usage *, const struct opt *opts, int n) {
     assert_true(n_commands < COMMANDS_MAX && n <= OPTIONS_MAX);
     struct command *c = &commands[n_commands++];
     snprintf(c->path, sizeof c->path, "%s", path + 1);
@@ -35,9 +34,8 @@ static void record_command(void *ctx, const struct usage *u, const struct opt *o
     c->n = n;
 }
 
-static void visit_group(void *ctx, const struct cli_command *group) {
+static void visit_group(void *, const struct cli_command *group) {
     const size_t len = strlen(path);
-    (void) ctx;
     if (len && group == cli_commands) return; /* `orlop compose` repeats them all */
     for (const struct cli_command *c = group; c->name; c++) {
         snprintf(path + len, sizeof path - len, " %s", c->name);
@@ -46,9 +44,8 @@ static void visit_group(void *ctx, const struct cli_command *group) {
     path[len] = 0;
 }
 
-static int read_commands(void **state) {
+static int read_commands(void **) {
     static const struct cli_reader reader = {.verb = record_command, .group = visit_group};
-    (void) state;
     cli.reader = &reader;
     visit_group(NULL, cli_commands);
     return n_commands > 100 ? 0 : -1;
@@ -83,7 +80,7 @@ static void assert_no_violations(void) {
 #define each_command(c) for (const struct command *c = commands; (c) < commands + n_commands; (c)++)
 #define each_option(o, c) for (const struct opt *o = (c)->opts; (o) < (c)->opts + (c)->n; (o)++)
 
-static void test_letters_abbreviate_the_same_options(void **state) {
+static void test_letters_abbreviate_the_same_options(void **) {
     static const char *const meanings[128] = {
         ['A'] = "after-context",
         ['B'] = "before-context",
@@ -113,7 +110,6 @@ static void test_letters_abbreviate_the_same_options(void **state) {
         ['w'] = "watch,workdir",
         ['y'] = "yes",
     };
-    (void) state;
     each_command(c) each_option(o, c) {
         const char *known = meanings[(int) o->letter];
         if (o->letter && o->name && args_is_shown(o))
@@ -122,8 +118,7 @@ static void test_letters_abbreviate_the_same_options(void **state) {
     assert_no_violations();
 }
 
-static void test_timeouts_take_units(void **state) {
-    (void) state;
+static void test_timeouts_take_units(void **) {
     each_command(c) each_option(o, c) {
         if (!o->name || !args_is_shown(o) || !str_ends(o->name, "timeout")) continue;
         require(o->kind != OPT_NUMBER && str_eq(o->value, "TIME"), c, "takes no units", o->name);
@@ -131,10 +126,9 @@ static void test_timeouts_take_units(void **state) {
     assert_no_violations();
 }
 
-static void test_commands_that_wait_have_a_limit(void **state) {
+static void test_commands_that_wait_have_a_limit(void **) {
     /* These stay attached to something that has no end. */
     static const char *const attached = "exec,dev";
-    (void) state;
     each_command(c) {
         if (find_option(c, "detach") && !is_listed(attached, c->path))
             require(find_option(c, "wait-timeout"), c, "missing", "wait-timeout");
@@ -142,8 +136,7 @@ static void test_commands_that_wait_have_a_limit(void **state) {
     assert_no_violations();
 }
 
-static void test_lists_and_inspections_have_a_format(void **state) {
-    (void) state;
+static void test_lists_and_inspections_have_a_format(void **) {
     each_command(c) {
         if (str_ends(c->path, "ls") || str_ends(c->path, "inspect") || str_ends(c->path, "history"))
             require(find_option(c, "format"), c, "missing", "format");
@@ -151,8 +144,7 @@ static void test_lists_and_inspections_have_a_format(void **state) {
     assert_no_violations();
 }
 
-static void test_lists_can_print_only_names(void **state) {
-    (void) state;
+static void test_lists_can_print_only_names(void **) {
     each_command(c) {
         if (str_eq(c->path, "ls") || str_ends(c->path, " ls"))
             require(find_option(c, "quiet"), c, "missing", "quiet");
@@ -160,10 +152,9 @@ static void test_lists_can_print_only_names(void **state) {
     assert_no_violations();
 }
 
-static void test_backups_are_selected_by_both_spellings(void **state) {
+static void test_backups_are_selected_by_both_spellings(void **) {
     /* Next to --to REVISION, --from would be read as a revision. */
     static const char *const ambiguous = "app rollback";
-    (void) state;
     each_command(c) {
         const struct opt *from = find_option(c, "from"), *backup = find_option(c, "backup");
         if (from && from->help && strstr(from->help, "backup"))
@@ -174,16 +165,14 @@ static void test_backups_are_selected_by_both_spellings(void **state) {
     assert_no_violations();
 }
 
-static void test_route_logs_does_not_mistake_follow_for_a_file(void **state) {
+static void test_route_logs_does_not_mistake_follow_for_a_file(void **) {
     char *argv[] = {(char[]){"logs"}, (char[]){"-f"}, (char[]){"no-such-service"}, NULL};
     struct cli invocation = {0};
-    (void) state;
     assert_int_equal(cmd_route_logs(&invocation, 3, argv), EXIT_USAGE);
     strv_fini(&invocation.project.files);
 }
 
-static void test_lists_with_several_apps_can_select_one(void **state) {
-    (void) state;
+static void test_lists_with_several_apps_can_select_one(void **) {
     each_command(c) {
         if (is_listed("snapshot ls,canary ls,route ls,data ls,job ls,task ls,ps", c->path))
             require(find_option(c, "project-name"), c, "missing", "project-name");
@@ -191,13 +180,12 @@ static void test_lists_with_several_apps_can_select_one(void **state) {
     assert_no_violations();
 }
 
-static void test_seconds_are_rounded_up(void **state) {
+static void test_seconds_are_rounded_up(void **) {
     static const struct {
         const char *text;
         uint32_t seconds;
     } cases[] = {{"0", 0}, {"90", 90}, {"1m30s", 90}, {"1ms", 1}, {"4294967295", UINT32_MAX}};
     uint32_t seconds;
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         assert_int_equal(duration_parse_seconds(cases[i].text, UINT32_MAX, &seconds), 0);
         assert_int_equal(seconds, cases[i].seconds);

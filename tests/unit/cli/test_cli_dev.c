@@ -48,9 +48,8 @@ static void expect_ports(int family, unsigned n, unsigned sum) {
     assert_int_equal(f.sum, sum);
 }
 
-static void test_ports_that_loopback_reaches(void **state) {
+static void test_ports_that_loopback_reaches(void **) {
     static const char *const addresses[] = {"0.0.0.0", "127.0.0.1", "192.0.2.1", "::", "::1"};
-    (void) state;
     if (unshare(CLONE_NEWNET) < 0 && unshare(CLONE_NEWUSER | CLONE_NEWNET) < 0) skip();
     expect_ports(AF_INET, 0, 0);
     for (size_t i = 0; i < array_len(addresses); i++)

@@ -41,15 +41,12 @@ static void take_option(struct line *l, const char *name, const struct opt *opts
         buf_printf(&l->refused, "%s`--%s`: %s", l->refused.len ? "; " : "", name, o->help);
 }
 
-static void take_verb(void *ctx, const struct usage *u, const struct opt *opts, int n) {
+static void take_verb(void *ctx, const struct usage *, const struct opt *opts, int n) {
     struct line *l = ctx;
-    (void) u;
     for (size_t i = 0; i < l->n; i++) take_option(l, l->options[i], opts, n);
 }
 
-static void take_group(void *ctx, const struct cli_command *verbs) {
-    (void) ctx;
-    (void) verbs;
+static void take_group(void *, const struct cli_command *) {
     fail_msg("a verb of Docker Compose is a group here");
 }
 
@@ -94,11 +91,10 @@ static void read_file(const char *path, char **ret) {
     assert_int_equal(fd_read_file(AT_FDCWD, path, FILE_MAX, ret, &n), 0);
 }
 
-static void test_every_option_of_docker_compose_is_known(void **state) {
+static void test_every_option_of_docker_compose_is_known(void **) {
     auto_free char *names = NULL, *page = NULL;
     char *save = NULL;
     struct buf table, whole;
-    (void) state;
     read_file(NAMES_FILE, &names);
     read_file(PAGE_FILE, &page);
     buf_init(&table, FILE_MAX);

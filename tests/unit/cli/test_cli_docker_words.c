@@ -95,7 +95,7 @@ static json_t *listed(struct world *w) {
     return j;
 }
 
-static void test_a_listed_container_says_where_it_is_reached(void **state) {
+static void test_a_listed_container_says_where_it_is_reached(void **) {
     struct world w;
     Orlop__TaskPlaces places = ORLOP__TASK_PLACES__INIT;
     Orlop__Mount mount = ORLOP__MOUNT__INIT, *mounts[] = {&mount, &mount};
@@ -107,7 +107,6 @@ static void test_a_listed_container_says_where_it_is_reached(void **state) {
     places.networks = &w.net.name, places.n_networks = 1;
     places.expose = w.exposes, places.n_expose = 1, places.mounts = mounts, places.n_mounts = 2;
     json_t *j = listed(&w);
-    (void) state;
     expect(j, "Names 0", "\"/shop-web-1\"");
     expect(j, "State", "\"running\"");
     expect(j, "HostConfig NetworkMode", "\"shop_default\"");
@@ -155,14 +154,13 @@ static void test_only_its_own_node_says_where_a_containers_volume_is(void **stat
     expect_source(&w, "\"\"");
 }
 
-static void test_a_container_of_the_hosts_network_has_no_address(void **state) {
+static void test_a_container_of_the_hosts_network_has_no_address(void **) {
     struct world w;
     struct docker_related x = build(&w);
     Orlop__TaskInspectAnswer a = ORLOP__TASK_INSPECT_ANSWER__INIT;
     w.service.network_mode = "host", w.task.n_addresses = 0;
     a.info = &w.task, a.spec = &w.service;
     json_t *j = docker_container(&a, &x);
-    (void) state;
     expect(j, "HostConfig NetworkMode", "\"host\"");
     expect(j, "NetworkSettings Networks host IPAddress", "\"\"");
     expect(j, "NetworkSettings Ports 9000/tcp", "null");
@@ -173,12 +171,11 @@ static void test_a_container_of_the_hosts_network_has_no_address(void **state) {
     json_decref(j);
 }
 
-static void test_unknown_results_do_not_read_as_success(void **state) {
+static void test_unknown_results_do_not_read_as_success(void **) {
     struct world w;
     struct docker_related x = build(&w);
     Orlop__TaskInspectAnswer a = ORLOP__TASK_INSPECT_ANSWER__INIT;
     Orlop__TaskStatus *s = w.task.status;
-    (void) state;
     a.info = &w.task, a.spec = &w.service;
     s->state = ORLOP__TASK_STATE__FAILED, s->started_unix_ms = 1;
     s->health = ORLOP__HEALTH__HEALTH_UNHEALTHY, s->health_output = "no database";
@@ -191,10 +188,9 @@ static void test_unknown_results_do_not_read_as_success(void **state) {
     assert_int_equal(docker_exit_code(&w.task), 0);
 }
 
-static void test_a_networks_addresses_have_their_length(void **state) {
+static void test_a_networks_addresses_have_their_length(void **) {
     struct world w;
     Orlop__NetworkContainer c = ORLOP__NETWORK_CONTAINER__INIT, *all[] = {&c};
-    (void) state;
     (void) build(&w);
     c.task = "1", c.name = "shop-web-1", c.address = "10.80.3.254";
     w.net.containers = all, w.net.n_containers = 1;
@@ -203,9 +199,8 @@ static void test_a_networks_addresses_have_their_length(void **state) {
     json_decref(j);
 }
 
-static void test_an_event_is_told_as_the_api_has_it(void **state) {
+static void test_an_event_is_told_as_the_api_has_it(void **) {
     Orlop__Event e = ORLOP__EVENT__INIT;
-    (void) state;
     e.kind = "task.healthy", e.task = "1", e.name = "shop-web-1", e.app = "shop", e.service = "web";
     e.image = "nginx", e.time_unix_ms = 1700000000123;
     e.labels =
@@ -219,10 +214,9 @@ static void test_an_event_is_told_as_the_api_has_it(void **state) {
     json_decref(all);
 }
 
-static void test_processes_are_texts_below_titles(void **state) {
+static void test_processes_are_texts_below_titles(void **) {
     Orlop__TaskUsage u = ORLOP__TASK_USAGE__INIT;
     Orlop__Process p = ORLOP__PROCESS__INIT, *all[] = {&p};
-    (void) state;
     p.pid = 42, p.user = "root", p.command = "sleep inf", u.processes = all, u.n_processes = 1;
     json_t *j = docker_top_table(&u, "", NULL);
     expect(j, "Titles", "[\"UID\",\"PID\",\"PPID\",\"C\",\"STIME\",\"TTY\",\"TIME\",\"CMD\"]");
@@ -238,9 +232,8 @@ static void test_processes_are_texts_below_titles(void **state) {
     for (size_t i = 0; i < array_len(wrong); i++) assert_null(docker_top_table(&u, wrong[i], NULL));
 }
 
-static void test_an_images_layers_count_as_values(void **state) {
+static void test_an_images_layers_count_as_values(void **) {
     Orlop__ImageInfo m = ORLOP__IMAGE_INFO__INIT;
-    (void) state;
     assert_int_equal(docker_image_check_config_size(&m, NULL), 0);
     m.n_layers = DOCKER_IMAGE_VALUES_MAX + 1;
     assert_int_not_equal(docker_image_check_config_size(&m, NULL), 0);

@@ -27,17 +27,15 @@
 static const char *const files[] = {"app/",        "app/[id]/", "app/[id]/a.ts",
                                     "app/[id].ts", "app/x.ts",  "plain.ts"};
 
-static int digest(void *ctx, const char *from, const char *text, const char *source,
+static int digest(void *, const char *from, const char *text, const char *source,
                   char ret[static FILES_HEX], struct err *err) {
-    (void) ctx;
     if (str_eq(source, "missing")) return err_say(err, -ENOENT, "none");
     snprintf(ret, FILES_HEX, "%s%s:%s", from, text ? "*" : "", source);
     return 0;
 }
 
 /* One "*" in the last part is all that the tests ask for. */
-static int find(void *ctx, const char *glob, struct strv *ret, struct err *err) {
-    (void) ctx;
+static int find(void *, const char *glob, struct strv *ret, struct err *err) {
     (void) err;
     for (size_t i = 0; i < array_len(files); i++) {
         auto_free char *path = ignore_normalize_path(files[i]);
@@ -50,8 +48,7 @@ static int find(void *ctx, const char *glob, struct strv *ret, struct err *err) 
     return 0;
 }
 
-static bool is_dir(void *ctx, const char *path) {
-    (void) ctx;
+static bool is_dir(void *, const char *path) {
     for (size_t i = 0; i < array_len(files); i++)
         if (strncmp(files[i], path, strlen(path)) == 0 && str_eq(files[i] + strlen(path), "/"))
             return true;
@@ -59,9 +56,8 @@ static bool is_dir(void *ctx, const char *path) {
 }
 
 /* "app:*,!x" */
-static int show(void *ctx, const struct dockerfile_part *part, char **ret_name, struct err *err) {
+static int show(void *, const struct dockerfile_part *part, char **ret_name, struct err *err) {
     struct buf b;
-    (void) ctx;
     (void) err;
     buf_init(&b, 4096);
     buf_printf(&b, "%s:", part->root);
@@ -70,16 +66,14 @@ static int show(void *ctx, const struct dockerfile_part *part, char **ret_name, 
     return 0;
 }
 
-static bool may_be_archive(void *ctx, const char *path) {
-    (void) ctx;
+static bool may_be_archive(void *, const char *path) {
     return str_eq(path, "plain.ts");
 }
 
 static char loaded[256], last_file[4096];
 static const char *trigger; /* of the image "triggers" */
 
-static int image(void *ctx, const char *name, json_t **ret) {
-    (void) ctx;
+static int image(void *, const char *name, json_t **ret) {
     snprintf(strchr(loaded, 0), sizeof loaded - strlen(loaded), "%s ", name);
     *ret = json_pack("{s:{s:[ssssss], s:[s*]}}", "config", "Env", "P=/p", "UP=../up",
                      "TAR=tarball:/t", "MORE=/m,from=b", "BLANK=/m\xc2\xa0--network=host",
@@ -87,8 +81,8 @@ static int image(void *ctx, const char *name, json_t **ret) {
     return 0;
 }
 
-static int put_file(void *ctx, const char *path, const char *content, struct err *err) {
-    (void) ctx, (void) path, (void) err;
+static int put_file(void *, const char *, const char *content, struct err *err) {
+    (void) err;
     snprintf(last_file, sizeof last_file, "%s", content);
     return 0;
 }
@@ -116,7 +110,7 @@ static const char *without_step_files(struct dockerfile *d) {
 }
 
 /* tests/dockerfile compares the resulting images. */
-static void test_dockerfile_is_translated(void **state) {
+static void test_dockerfile_is_translated(void **) {
     static const struct {
         const char *name, *from, *to;
     } cases[] = {
@@ -194,7 +188,6 @@ static void test_dockerfile_is_translated(void **state) {
         {"only an archive needs ADD", "FROM a\nADD plain.ts app /\n",
          "FROM a\nADD plain.ts /\nCOPY --from=orlop-context --chown=0:0 app /\n"},
     };
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         struct dockerfile d;
         struct err err = {0};
@@ -206,14 +199,13 @@ static void test_dockerfile_is_translated(void **state) {
     }
 }
 
-static void test_files_have_the_text(void **state) {
+static void test_files_have_the_text(void **) {
     static const char *const cases[][2] = {
         {"FROM a\r\nENV A=\"b c\"\r\nCOPY <<E /d/\r\n\"$P\" ${A% *} \\$x$\r\nE\r\n",
          "\"/p\" b $x$\r\n"},
         {"FROM a\r\nRUN <<E\r\necho \xe4\r\nE\r\n",
          "[\"/bin/sh\",\"-c\",\"echo \xef\xbf\xbd\\n\"]"},
         {"FROM a\nRUN --network=none x\n", "\"no_network\":true"}};
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         struct dockerfile d;
         assert_int_equal(dockerfile_translate(cases[i][0], &asks, &d, NULL), 0);
@@ -235,14 +227,13 @@ static bool changes_cache_key(char *argument) {
     return changed;
 }
 
-static void test_only_declared_arguments_affect_the_cache(void **state) {
-    (void) state;
+static void test_only_declared_arguments_affect_the_cache(void **) {
     assert_true(changes_cache_key((char[]){"V="}));
     assert_false(changes_cache_key((char[]){"W=1"}));
     assert_false(changes_cache_key((char[]){"http_proxy=x"}));
 }
 
-static void test_stages_that_are_not_needed_are_empty(void **state) {
+static void test_stages_that_are_not_needed_are_empty(void **) {
     static const char text[] = "ARG K=two\nFROM a AS one\nRUN x\nFROM b AS Two\nFROM c\n"
                                "FROM ${K} AS three\nCOPY --from=2 / /\n"
                                "FROM d AS four\nRUN --mount=from=One,target=/m \\\n y\n"
@@ -257,7 +248,6 @@ static void test_stages_that_are_not_needed_are_empty(void **state) {
     };
     struct err err = {0};
     char *needed;
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         assert_int_equal(dockerfile_blank_unused_stages(
                              text, &(struct dockerfile_ops){.target = cases[i][0]}, &needed, NULL),
@@ -273,19 +263,18 @@ static void test_stages_that_are_not_needed_are_empty(void **state) {
     assert_string_equal(err.text, "no FROM instruction");
 }
 
-static void test_platforms_as_docker_takes_them(void **state) {
+static void test_platforms_as_docker_takes_them(void **) {
     static const char *const ours[] = {"linux/amd64", "amd64", "linux/x86_64", "linux/amd64/v2",
                                        "linux"},
                              *const others[] = {"linux/386", "windows/amd64",
                                                 "linux/amd64/v2,linux/arm64", "linux/amd6"};
-    (void) state;
     for (size_t i = 0; i < array_len(ours); i++)
         assert_true(dockerfile_platform_matches(ours[i], "amd64"));
     for (size_t i = 0; i < array_len(others); i++)
         assert_false(dockerfile_platform_matches(others[i], "amd64"));
 }
 
-static void test_dockerfile_refuses_what_would_be_wrong(void **state) {
+static void test_dockerfile_refuses_what_would_be_wrong(void **) {
     static const char *const cases[][2] = {
         {"FROM a\nRUN <<EOF\nx\n", "Dockerfile:2:1: unterminated heredoc 'EOF'"},
         {"FROM a\nENV A=b\nUSER ${A%x\n", "Dockerfile:3:1: missing '}' after a variable: ${A%x"},
@@ -310,7 +299,6 @@ static void test_dockerfile_refuses_what_would_be_wrong(void **state) {
         {"ARG P=linux/arm64\nFROM --platform=$P a\n",
          "Dockerfile:2:1: cannot build a stage for linux/arm64"},
     };
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         struct dockerfile d;
         struct err err = {0};
@@ -319,7 +307,7 @@ static void test_dockerfile_refuses_what_would_be_wrong(void **state) {
     }
 }
 
-static void test_output_refers_to_the_users_instructions(void **state) {
+static void test_output_refers_to_the_users_instructions(void **) {
     static const char text[] =
         "FROM a\nWORKDIR /w\nCOPY <<E f\nx\nE\nFROM a\nENV A=b\nRUN x\nFROM a\nUSER u\n";
     static const char *const lines[][2] = {
@@ -337,7 +325,6 @@ static void test_output_refers_to_the_users_instructions(void **state) {
     struct build_progress progress = {.origins = origins};
     struct dockerfile_ops with = asks;
     struct dockerfile d;
-    (void) state;
     with.origins = origins;
     assert_int_equal(dockerfile_translate(text, &with, &d, NULL), 0);
     dockerfile_fini(&d);
@@ -352,7 +339,7 @@ static void test_output_refers_to_the_users_instructions(void **state) {
 
 /* ---- .dockerignore ---- */
 
-static void test_ignore_matches_as_docker_does(void **state) {
+static void test_ignore_matches_as_docker_does(void **) {
     static const struct {
         const char *file, *path;
         bool out;
@@ -384,7 +371,6 @@ static void test_ignore_matches_as_docker_does(void **state) {
         {"\\*", "*", true},
         {"\\*", "a", false},
     };
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         struct strv p = {0};
         ignore_parse(cases[i].file, &p);
@@ -394,16 +380,15 @@ static void test_ignore_matches_as_docker_does(void **state) {
     }
 }
 
-static void test_lines_may_end_with_cr_alone(void **state) {
+static void test_lines_may_end_with_cr_alone(void **) {
     auto_fd int fd = memfd_create("ignore", MFD_CLOEXEC);
     auto_free char *path = mem_printf("/proc/self/fd/%d", fd), *text = NULL;
-    (void) state;
     assert_int_equal(fd_write_all(fd, ".env\rkeys\r", 10), 0);
     assert_int_equal(files_read_text(path, 100, &text, NULL), 0);
     assert_string_equal(text, ".env\nkeys\n");
 }
 
-static void test_ignored_folders_may_have_more(void **state) {
+static void test_ignored_folders_may_have_more(void **) {
     static const struct {
         const char *file, *folder;
         bool more;
@@ -414,7 +399,6 @@ static void test_ignored_folders_may_have_more(void **state) {
         {"*\n!a\\/x", "a", true},       {"*\n!a[/b]/x", "ab", true},
         {"*\n![ab]/x", "c", false},
     };
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         struct strv p = {0};
         ignore_parse(cases[i].file, &p);
@@ -426,7 +410,7 @@ static void test_ignored_folders_may_have_more(void **state) {
 
 /* ---- what an image may ask for ---- */
 
-static void test_a_trigger_has_plain_options_alone(void **state) {
+static void test_a_trigger_has_plain_options_alone(void **) {
     static const char *const plain[] = {
         "RUN npm ci --from=a:b", "copy --chown=$U:1 --chmod=755 . /app",
         "COPY --link --from=builder /a /b", "ENV\tA=b", "RUN [\"a\"]"};
@@ -449,14 +433,13 @@ static void test_a_trigger_has_plain_options_alone(void **state) {
                                          "from tarball:/a",
                                          "#escape=x",
                                          ""};
-    (void) state;
     for (size_t i = 0; i < array_len(plain); i++)
         if (!dockerfile_is_safe_trigger(plain[i])) fail_msg("%s", plain[i]);
     for (size_t i = 0; i < array_len(others); i++)
         if (dockerfile_is_safe_trigger(others[i])) fail_msg("%s", others[i]);
 }
 
-static void test_symbolic_modes(void **state) {
+static void test_symbolic_modes(void **) {
     static const struct {
         const char *text;
         mode_t before, after;
@@ -470,7 +453,6 @@ static void test_symbolic_modes(void **state) {
                  {"go=", 02777, 0700}};
     static const char *const invalid[] = {"",    "u",    "x",    "+q",         "+x,",
                                           ",+x", "g=uo", "+755", "+x --from=a"};
-    (void) state;
     for (size_t i = 0; i < array_len(valid); i++) {
         mode_t mode = valid[i].before;
         if (!staged_mode_apply_symbolic(valid[i].text, &mode) || mode != valid[i].after)
@@ -480,7 +462,7 @@ static void test_symbolic_modes(void **state) {
         if (staged_mode_apply_symbolic(invalid[i], &(mode_t){0})) fail_msg("%s", invalid[i]);
 }
 
-static void test_an_image_adds_nothing_to_a_mount(void **state) {
+static void test_an_image_adds_nothing_to_a_mount(void **) {
     static const char *const all[] = {"RUN --mount=target=$MORE x",
                                       "RUN --mount=target=$BLANK x",
                                       "RUN --mount=from=$TAR,target=/m x",
@@ -488,7 +470,6 @@ static void test_an_image_adds_nothing_to_a_mount(void **state) {
                                       "COPY --from=$TAR / /",
                                       "COPY --chown=$BLANK a /",
                                       "ENV X=$TAR\nCOPY --from=$X / /"};
-    (void) state;
     for (size_t i = 0; i < array_len(all); i++) {
         auto_free char *text = mem_printf("FROM a\n%s\n", all[i]);
         struct dockerfile d;
@@ -498,7 +479,7 @@ static void test_an_image_adds_nothing_to_a_mount(void **state) {
     }
 }
 
-static void test_the_file_alone_chooses_a_repository(void **state) {
+static void test_the_file_alone_chooses_a_repository(void **) {
     static const struct {
         const char *text, *trigger;
         bool open;
@@ -507,7 +488,6 @@ static void test_the_file_alone_chooses_a_repository(void **state) {
                  {"ARG V=$P\nADD [\"$V\", \"/\"]", NULL, true},
                  {"ADD $V /", "ENV V=https://h/x.git", true},
                  {"", "add https://h/x.git /", true}};
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         auto_free char *text = mem_printf("FROM triggers\n%s\n", cases[i].text);
         struct dockerfile_ops with = asks;
@@ -522,12 +502,11 @@ static void test_the_file_alone_chooses_a_repository(void **state) {
     }
 }
 
-static void test_the_file_alone_names_images(void **state) {
+static void test_the_file_alone_names_images(void **) {
     static const char text[] = "ARG V=1\nFROM one:$V AS s\nARG W=two\nCOPY --from=$W a b\n"
                                "ONBUILD COPY --from=three a b\nFROM s\nCOPY --from=S a b\n"
                                "FROM scratch\nCOPY --from=0 a b\nFROM base\nFROM triggers\n";
     struct dockerfile d;
-    (void) state;
     *loaded = 0;
     trigger = "COPY --from=private a b";
     assert_int_equal(dockerfile_translate(text, &asks, &d, NULL), 0);
@@ -535,7 +514,7 @@ static void test_the_file_alone_names_images(void **state) {
     dockerfile_fini(&d);
 }
 
-static void test_differences_from_docker_are_not_silent(void **state) {
+static void test_differences_from_docker_are_not_silent(void **) {
     static const struct {
         const char *copy;
         int result;
@@ -550,7 +529,6 @@ static void test_differences_from_docker_are_not_silent(void **state) {
                  {"ADD --chown=1 plain.ts", 0, 1},
                  {"ADD --chown=1 app/x.ts", 0, 0},
                  {"ADD plain.ts", 0, 0}};
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         auto_free char *text = mem_printf("FROM a\n%s /to/\n", cases[i].copy);
         struct dockerfile d;

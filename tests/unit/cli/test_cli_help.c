@@ -23,7 +23,7 @@ static char *printed(const char *markdown, size_t width) {
     return text;
 }
 
-static void test_markdown_becomes_text(void **state) {
+static void test_markdown_becomes_text(void **) {
     static const struct {
         const char *markdown, *text;
     } cases[] = {
@@ -40,15 +40,13 @@ static void test_markdown_becomes_text(void **state) {
          "  a                     b\n  --------------------------------------\n"
          "  `longer than its own column`\n                        c | d\n  e\n"},
     };
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         auto_free char *text = printed(cases[i].markdown, 40);
         assert_string_equal(text, cases[i].text);
     }
 }
 
-static void test_every_page_is_shown_without_marks(void **state) {
-    (void) state;
+static void test_every_page_is_shown_without_marks(void **) {
     assert_non_null(help_topic("cluster"));
     for (const struct help_topic *t = help_topics; t->name; t++) {
         auto_free char *text = printed(t->markdown, 80);
@@ -60,12 +58,11 @@ static void test_every_page_is_shown_without_marks(void **state) {
     }
 }
 
-static void test_help_has_groups_options_and_codes(void **state) {
+static void test_help_has_groups_options_and_codes(void **) {
     struct cli cli = {0};
     auto_free char *text = NULL;
     size_t n;
     FILE *f = open_memstream(&text, &n);
-    (void) state;
     help_print(&cli, f);
     assert_int_equal(fclose(f), 0);
     assert_non_null(help_heading(cli_commands));

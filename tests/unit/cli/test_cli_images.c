@@ -58,8 +58,7 @@ static const char *left_by(const char *filters, int *ret_code) {
     return out;
 }
 
-static void test_filters_mean_what_docker_means(void **state) {
-    (void) state;
+static void test_filters_mean_what_docker_means(void **) {
     static const struct {
         const char *filters, *left;
     } cases[] = {
@@ -91,8 +90,7 @@ static void test_filters_mean_what_docker_means(void **state) {
     assert_int_equal(code, EXIT_NOT_FOUND);
 }
 
-static void test_what_is_no_filter_is_refused(void **state) {
-    (void) state;
+static void test_what_is_no_filter_is_refused(void **) {
     static const struct usage u = {.line = "image ls", .summary = ""};
     static const struct {
         char *text;
@@ -112,26 +110,24 @@ static void test_what_is_no_filter_is_refused(void **state) {
     }
 }
 
-static void test_nothing_is_read_behind_a_short_digest(void **state) {
+static void test_nothing_is_read_behind_a_short_digest(void **) {
     char digest[] = "sha256\0"
                     "444444444444";
     Orlop__ImageInfo m = ORLOP__IMAGE_INFO__INIT, *all[] = {&m};
     Orlop__ImageListAnswer list = {.images = all, .n_images = 1};
     struct strv texts = {0};
-    (void) state;
     m.digest = digest;
     assert_int_equal(strv_add(&texts, "since=444444444444"), 0);
     assert_int_equal(image_filter_apply(&texts, now_ms, &list), EXIT_NOT_FOUND);
     strv_fini(&texts);
 }
 
-static void test_only_what_is_surely_meant_is_pruned(void **state) {
+static void test_only_what_is_surely_meant_is_pruned(void **) {
     Orlop__ImageInfo disputed = {.digest = "disputed", .disputed = true}, sure = {.digest = "sure"},
                      *rows[] = {&disputed, &sure};
     const Orlop__ImageListAnswer meant = {.images = rows, .n_images = 2};
     Orlop__ImagePruneRequest q = ORLOP__IMAGE_PRUNE_REQUEST__INIT;
     struct arena a;
-    (void) state;
     arena_init(&a, 1 << 20);
     image_filter_fill_prune_request(&meant, &a, &q);
     assert_true(q.filtered);

@@ -57,8 +57,7 @@ static void test_life_is_for_those_that_docker_means(void **state) {
     }
 }
 
-static void test_unpause_cancels_a_pending_pause(void **state) {
-    (void) state;
+static void test_unpause_cancels_a_pending_pause(void **) {
     Orlop__TaskStatus s = ORLOP__TASK_STATUS__INIT;
     Orlop__TaskInfo t = ORLOP__TASK_INFO__INIT;
     s.state = STATE(RUNNING);
@@ -126,8 +125,7 @@ static void test_life_is_followed_until_it_is_done(void **state) {
     }
 }
 
-static void test_life_that_others_have_stopped_is_no_restart(void **state) {
-    (void) state;
+static void test_life_that_others_have_stopped_is_no_restart(void **) {
     Orlop__TaskStatus s = ORLOP__TASK_STATUS__INIT;
     Orlop__TaskInfo t = ORLOP__TASK_INFO__INIT;
     s.state = STATE(SHUTDOWN);
@@ -142,8 +140,7 @@ static void test_life_that_others_have_stopped_is_no_restart(void **state) {
                      PROGRESS_DONE); /* it had */
 }
 
-static void test_wait_ends_only_when_a_blocker_persists(void **state) {
-    (void) state;
+static void test_wait_ends_only_when_a_blocker_persists(void **) {
     enum { DAY_MS = 86400000 };
     struct wait w = wait_start(0, 0);
     assert_int_equal(wait_check(&w, true, 0), WAIT_CONTINUE);
@@ -155,8 +152,7 @@ static void test_wait_ends_only_when_a_blocker_persists(void **state) {
     assert_int_equal(wait_check(&w, true, DAY_MS + WAIT_BLOCKED_MS), WAIT_BLOCKED);
 }
 
-static void test_wait_with_a_timeout_outlasts_blockers(void **state) {
-    (void) state;
+static void test_wait_with_a_timeout_outlasts_blockers(void **) {
     struct wait w = wait_start(60, 0);
     assert_int_equal(wait_check(&w, true, 0), WAIT_CONTINUE);
     assert_int_equal(wait_check(&w, true, 59999), WAIT_CONTINUE);
@@ -164,8 +160,7 @@ static void test_wait_with_a_timeout_outlasts_blockers(void **state) {
     assert_int_equal(wait_long_poll_ms(&w, 60001), 0);
 }
 
-static void test_life_is_blocked_by_other_replicas_only_while_queued(void **state) {
-    (void) state;
+static void test_life_is_blocked_by_other_replicas_only_while_queued(void **) {
     static char down[] = "node n2 is down";
     Orlop__ServiceStatus s = ORLOP__SERVICE_STATUS__INIT;
     Orlop__TaskStatus status = ORLOP__TASK_STATUS__INIT;
@@ -181,8 +176,7 @@ static void test_life_is_blocked_by_other_replicas_only_while_queued(void **stat
     assert_string_equal(lifecycle_blocker(VERB(RESTART), &s, &t, old), "");
 }
 
-static void test_life_says_what_it_waits_for(void **state) {
-    (void) state;
+static void test_life_says_what_it_waits_for(void **) {
     static char pace[] = "replacing 2 replicas";
     Orlop__ServiceStatus s = ORLOP__SERVICE_STATUS__INIT;
     Orlop__TaskStatus status = ORLOP__TASK_STATUS__INIT;

@@ -35,18 +35,15 @@ static int begin(const char *path) {
     return !t.found;
 }
 
-static int with_project(void **state) {
-    (void) state;
+static int with_project(void **) {
     return begin(FOUND_DIR "/project.json");
 }
 
-static int with_stack(void **state) {
-    (void) state;
+static int with_stack(void **) {
     return begin(FOUND_DIR "/stack.json");
 }
 
-static int end(void **state) {
-    (void) state;
+static int end(void **) {
     json_decref(t.found);
     json_decref(steal_ptr(&t.file));
     json_decref(t.ours);
@@ -56,13 +53,11 @@ static int end(void **state) {
     return 0;
 }
 
-static bool is_empty(const char *folder) {
-    (void) folder;
+static bool is_empty(const char *) {
     return !t.has_files;
 }
 
-static const char *no_field(const char *key) {
-    (void) key;
+static const char *no_field(const char *) {
     return NULL;
 }
 
@@ -126,8 +121,7 @@ static const json_t *step_with(const char *list, const char *member, const char 
     return NULL;
 }
 
-static void test_project_has_what_was_wished_alone(void **state) {
-    (void) state;
+static void test_project_has_what_was_wished_alone(void **) {
     describe();
     assert_int_equal(t.plan.obstacles.n, 0);
     expect_at(t.file, "services.init",
@@ -146,7 +140,7 @@ static void test_project_has_what_was_wished_alone(void **state) {
               "{'app_data':{'name':'app_data'}, 'shared':{'name':'shared','external':true}}");
 }
 
-static void test_differences_are_named(void **state) {
+static void test_differences_are_named(void **) {
     static const struct {
         const char *path, *value, *said; /* of services.db */
     } cases[] = {
@@ -169,7 +163,6 @@ static void test_differences_are_named(void **state) {
         {"security_opt", "['apparmor:mine']", NULL},
         {"post_start", "[{'command':'id','privileged':true}]", "db: only the file has a privil"},
     };
-    (void) state;
     describe();
     json_t *db = swarm_json_get_path(t.file, "services.db"), *before = json_deep_copy(db);
     json_t *host = json_object_get(inventory_first_container(t.found, "db"), "HostConfig");
@@ -189,9 +182,8 @@ static void test_differences_are_named(void **state) {
     json_decref(before);
 }
 
-static void test_other_ways_to_the_node_are_differences(void **state) {
+static void test_other_ways_to_the_node_are_differences(void **) {
     struct strv said = {0};
-    (void) state;
     describe();
     json_t *mounts = json_object_get(inventory_first_container(t.found, "db"), "Mounts"), *each;
     size_t i;
@@ -219,8 +211,7 @@ static void test_other_ways_to_the_node_are_differences(void **state) {
     strv_fini(&said);
 }
 
-static void test_project_steps(void **state) {
-    (void) state;
+static void test_project_steps(void **) {
     describe();
     plan();
     assert_int_equal(t.plan.obstacles.n, 0);
@@ -240,8 +231,7 @@ static void test_project_steps(void **state) {
     }
 }
 
-static void test_project_obstacles(void **state) {
-    (void) state;
+static void test_project_obstacles(void **) {
     describe();
     t.has_files = true;
     json_decref(t.ours);
@@ -265,8 +255,7 @@ static void test_project_obstacles(void **state) {
     expect_said(&t.plan.obstacles, "two versions of the image redis");
 }
 
-static void test_stack(void **state) {
-    (void) state;
+static void test_stack(void **) {
     describe();
     plan();
     assert_int_equal(t.plan.obstacles.n, 0);
@@ -284,8 +273,7 @@ static void test_stack(void **state) {
                 "two has files in an anonymous volume at /data, and Swarm deletes");
 }
 
-static void test_stack_volume_on_another_node(void **state) {
-    (void) state;
+static void test_stack_volume_on_another_node(void **) {
     create_set(t.found, "Node", json_string("other"));
     create_set(t.found, "All", json_array());
     describe();
@@ -298,12 +286,11 @@ static void test_stack_volume_on_another_node(void **state) {
     expect_at(t.plan.steps, "Volumes", "[]");
 }
 
-static void test_no_node_chooses_the_folder_that_is_emptied(void **state) {
+static void test_no_node_chooses_the_folder_that_is_emptied(void **) {
     struct paths p = {.state = "/tmp/orlop-migrate-XXXXXX"};
     Orlop__VolumeInfo own = ORLOP__VOLUME_INFO__INIT, foreign = own, *rows[] = {&foreign, &own};
     Orlop__VolumeListAnswer all = ORLOP__VOLUME_LIST_ANSWER__INIT;
     char name[] = "shop_db";
-    (void) state;
     assert_non_null(mkdtemp(p.state));
     auto_free char *folder = mem_printf("%s/volumes/shop_db/_data", p.state);
     assert_int_equal(fd_mkdirs(AT_FDCWD, folder, 0700), 0);
@@ -334,9 +321,8 @@ static bool reads_env_file(void) {
 }
 
 /* A container has the labels of its image. */
-static void test_no_image_chooses_an_env_file(void **state) {
+static void test_no_image_chooses_an_env_file(void **) {
     static const char key[] = INVENTORY_PROJECT ".environment_file";
-    (void) state;
     inventory_select_project_containers(t.found, json_object_get(t.found, "All"));
     json_t *first = json_array_get(json_object_get(t.found, "Containers"), 0);
     json_t *labels = json_object_get(json_object_get(first, "Config"), "Labels");
@@ -367,8 +353,7 @@ static bool secret_differs(const char *declared) {
     return differs;
 }
 
-static void test_secrets_are_those_that_docker_has_mounted(void **state) {
-    (void) state;
+static void test_secrets_are_those_that_docker_has_mounted(void **) {
     describe();
     assert_true(secret_differs("{'file':'/etc/group'}"));
     assert_true(secret_differs("{'external':true}"));
@@ -388,9 +373,8 @@ static bool is_written(const char *dir, const char *name) {
 }
 
 /* Who can replace the file chooses what root deploys. */
-static void test_no_other_user_has_made_the_place_of_the_file(void **state) {
+static void test_no_other_user_has_made_the_place_of_the_file(void **) {
     char dir[] = "/tmp/orlop-migrate-XXXXXX";
-    (void) state;
     if (geteuid() != 0) skip();
     assert_non_null(mkdtemp(dir));
     auto_fd int at = open(dir, O_RDONLY | O_CLOEXEC), back = open(".", O_RDONLY | O_CLOEXEC);

@@ -27,8 +27,7 @@ static const char *redacted(const char *text, char *value, bool is_file) {
     return copy;
 }
 
-static void test_values(void **state) {
-    (void) state;
+static void test_values(void **) {
     assert_string_equal(redacted("bad \"hunter22\"", "hunter22", false), "bad \"***\"");
     assert_string_equal(redacted("xhunter22y hunter22", "hunter22", false), "x***y ***");
     assert_string_equal(redacted("cut: correct hor...", "correct horse", false), "cut: ***...");
@@ -36,20 +35,17 @@ static void test_values(void **state) {
     assert_string_equal(redacted("bad pass?word", "pass\x01word", false), "bad ***");
 }
 
-static void test_short_values(void **state) {
-    (void) state;
+static void test_short_values(void **) {
     assert_string_equal(redacted("prod product", "prod", false), "*** product");
     assert_string_equal(redacted("port 80", "80", false), "port 80");
 }
 
-static void test_files(void **state) {
-    (void) state;
+static void test_files(void **) {
     assert_string_equal(redacted("is hunter22", "A=1\nKEY='hunter22'\n", true), "is ***");
     assert_string_equal(redacted("is hunter22", "hunter22\n", true), "is ***");
 }
 
-static void test_remedies_stay(void **state) {
-    (void) state;
+static void test_remedies_stay(void **) {
     assert_string_equal(redacted("only an administrator can", "administrator", false),
                         "only an administrator can");
     assert_string_equal(redacted("source key shop", "shop", false), "source key shop");

@@ -49,7 +49,7 @@ static const char *login_of(const char *file, const char *environment, const cha
     return text;
 }
 
-static void test_login_is_found_in_every_spelling(void **state) {
+static void test_login_is_found_in_every_spelling(void **) {
     static const struct {
         const char *key, *repository, *want;
     } cases[] = {
@@ -67,7 +67,6 @@ static void test_login_is_found_in_every_spelling(void **state) {
         {"quay.io/team/x", "quay.io/team/x:1", "a:b"},
         {"ghcr.io", "ghcr.io.example.org/x:1", "none"},
     };
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         char file[256];
         snprintf(file, sizeof file, "{\"auths\": {\"%s\": {\"auth\": \"YTpi\"}}}", cases[i].key);
@@ -76,16 +75,15 @@ static void test_login_is_found_in_every_spelling(void **state) {
     }
 }
 
-static void test_the_longest_key_wins(void **state) {
+static void test_the_longest_key_wins(void **) {
     static const char file[] = "{\"auths\": {\"quay.io\": {\"auth\": \"YTpi\"}, "
                                "\"quay.io/team\": {\"auth\": \"Yzpk\"}}}";
-    (void) state;
     assert_string_equal(login_of(file, NULL, "quay.io/team/x:1"), "c:d");
     assert_string_equal(login_of(file, NULL, "quay.io/other/x:1"), "a:b");
 }
 
 /* What a login writes now is not overruled by what an old one has left in another spelling. */
-static void test_of_several_spellings_the_one_that_a_login_writes_wins(void **state) {
+static void test_of_several_spellings_the_one_that_a_login_writes_wins(void **) {
     static const struct {
         const char *old, *key, *repository;
     } cases[] = {
@@ -94,7 +92,6 @@ static void test_of_several_spellings_the_one_that_a_login_writes_wins(void **st
         {"docker.io", "https://index.docker.io/v1/", "docker.io/library/nginx:1"},
         {"index.docker.io", "https://index.docker.io/v1/", "docker.io/library/nginx:1"},
     };
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++)
         for (int turn = 0; turn < 2; turn++) {
             char file[512];
@@ -107,7 +104,7 @@ static void test_of_several_spellings_the_one_that_a_login_writes_wins(void **st
         }
 }
 
-static void test_files_as_docker_reads_them(void **state) {
+static void test_files_as_docker_reads_them(void **) {
     static const struct {
         const char *name, *text;
         size_t n; /* 0: it is a string */
@@ -121,7 +118,6 @@ static void test_files_as_docker_reads_them(void **state) {
         {"a helper of another machine",
          "{\"credsStore\": \"none-of-this-name\", \"auths\": {\"h.io\": {\"auth\": \"YTpi\"}}}", 0},
     };
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++)
         if (!str_eq(login_of(cases[i].text, NULL, "h.io/x:1"), "a:b"))
             fail_msg("%s: %s", cases[i].name, login_of(cases[i].text, NULL, "h.io/x:1"));
@@ -130,8 +126,7 @@ static void test_files_as_docker_reads_them(void **state) {
         assert_string_equal(login_of(nothing[i], NULL, "h.io/x:1"), "none");
 }
 
-static void test_entries_of_all_kinds(void **state) {
-    (void) state;
+static void test_entries_of_all_kinds(void **) {
     /* "_json_key:{\"a\": \"b:c\"}\n" with two NULs behind it */
     assert_string_equal(login_of("{\"auths\": {\"gcr.io\": {\"auth\": "
                                  "\"X2pzb25fa2V5OnsiYSI6ICJiOmMifQoAAA==\"}}}",
@@ -147,8 +142,7 @@ static void test_entries_of_all_kinds(void **state) {
                         "c:d");
 }
 
-static void test_a_damaged_file_shows_no_secret(void **state) {
-    (void) state;
+static void test_a_damaged_file_shows_no_secret(void **) {
     assert_string_equal(login_of("{\"auths\":\n {\"h\": SECRET}}", NULL, "h.io/x:1"),
                         "config.json: invalid JSON at line 2, column 13");
     assert_string_equal(login_of("[]", NULL, "h.io/x:1"), "config.json is not a JSON object");
@@ -159,14 +153,13 @@ static void test_a_damaged_file_shows_no_secret(void **state) {
         login_of("{\"auths\": {\"h.io\": {\"auth\": \"SECRET\"}}}", NULL, "h.io/x:1"), "SECRET"));
 }
 
-static void test_keys(void **state) {
+static void test_keys(void **) {
     static const char *const cases[][2] = {
         {"", "https://index.docker.io/v1/"},
         {"docker.io", "https://index.docker.io/v1/"},
         {"https://index.docker.io/v1/", "https://index.docker.io/v1/"},
         {"https://ghcr.io/", "ghcr.io"},
         {"localhost:5000", "localhost:5000"}};
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         auto_free char *key = registry_canonical_key(cases[i][0]);
         assert_string_equal(key, cases[i][1]);

@@ -85,7 +85,7 @@ static void change_randomly(void) {
         snprintf(path + strlen(path), 8, "/%s", names[pick(3)]);
     }
     unsigned kind = pick(5);
-    if (kind) (void) !fd_remove_tree(AT_FDCWD, path);
+    if (kind) (void) fd_remove_tree(AT_FDCWD, path);
     if (kind == 0) (void) chmod(path, 0700 | pick(0100));
     if (kind == 1) (void) mkdir(path, 0750);
     if (kind == 2) (void) !symlink("nowhere", path);
@@ -93,8 +93,7 @@ static void change_randomly(void) {
     if (fd >= 0) assert_int_equal(fd_write_all(fd, "nowhere", pick(8)), 0);
 }
 
-static void test_mirror_converges_after_any_change_and_interruption(void **state) {
-    (void) state;
+static void test_mirror_converges_after_any_change_and_interruption(void **) {
     for (int round = 0; round < 200; round++) {
         for (unsigned n = 1 + pick(4); n--;) change_randomly();
         int r = synchronize(&no_patterns, pick(12));
@@ -104,9 +103,8 @@ static void test_mirror_converges_after_any_change_and_interruption(void **state
     }
 }
 
-static void test_excluded_directory_is_sent_only_for_an_exception(void **state) {
+static void test_excluded_directory_is_sent_only_for_an_exception(void **) {
     auto_strv struct strv patterns = {0};
-    (void) state;
     ignore_parse("*\n!**/*.ts\n", &patterns);
     assert_int_equal(files_write_in_dir("from", "x", 1, NULL, "src/a.ts"), 0);
     assert_int_equal(files_write_in_dir("from", "x", 1, NULL, "out/a.js"), 0);
@@ -115,14 +113,13 @@ static void test_excluded_directory_is_sent_only_for_an_exception(void **state) 
     assert_int_equal(access("to/out", F_OK), -1);
 }
 
-static void test_mirror_rejects_invalid_listings(void **state) {
+static void test_mirror_rejects_invalid_listings(void **) {
     static const struct {
         const char *name;
         uint32_t mode;
         size_t copies;
     } cases[] = {{"..", S_IFDIR, 1}, {".", S_IFDIR, 1}, {"../x", S_IFREG, 1},
                  {"", S_IFREG, 1},   {"x", S_IFCHR, 1}, {"x", S_IFLNK, 2}};
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         uint8_t hash[FILE_TREE_HASH] = {0}, packed[256];
         Orlop__BuildEntry e = ORLOP__BUILD_ENTRY__INIT, *entries[] = {&e, &e};
@@ -143,13 +140,12 @@ static void test_mirror_rejects_invalid_listings(void **state) {
     }
 }
 
-static void test_build_node_has_the_architecture_of_the_eligible_nodes(void **state) {
+static void test_build_node_has_the_architecture_of_the_eligible_nodes(void **) {
     struct build_candidate v[] = {{"a", "amd64", true, false, true, true, false, false},
                                   {"c", "amd64", false, true, true, true, false, false},
                                   {"b", "amd64", false, true, true, true, false, false},
                                   {"d", "arm64", false, false, true, true, false, false},
                                   {"e", "arm64", false, false, true, true, false, false}};
-    (void) state;
     assert_int_equal(builds_pick_candidate(v, 5, NULL), 2);
     v[2].active = false;
     assert_int_equal(builds_pick_candidate(v, 5, NULL), 1);
@@ -162,13 +158,12 @@ static void test_build_node_has_the_architecture_of_the_eligible_nodes(void **st
     assert_int_equal(builds_pick_candidate(v, 4, NULL), -ENODEV);
 }
 
-static void test_build_without_root_prefers_a_designated_node(void **state) {
+static void test_build_without_root_prefers_a_designated_node(void **) {
     struct build_candidate v[] = {
         {.name = "a", .arch = "amd64", .eligible = true, .scheduler = true, .connected = true},
         {.name = "b", .arch = "amd64", .eligible = true, .connected = true},
         {.name = "c", .arch = "amd64", .connected = true, .designated = true},
         {.name = "d", .arch = "arm64", .connected = true, .designated = true}};
-    (void) state;
     assert_int_equal(builds_pick_candidate(v, 4, NULL), 2);
     v[2].connected = false;
     assert_int_equal(builds_pick_candidate(v, 4, NULL), 0);
@@ -178,10 +173,9 @@ static void test_build_without_root_prefers_a_designated_node(void **state) {
     assert_int_equal(builds_pick_candidate(v, 4, NULL), -ENOTSUP);
 }
 
-static void test_ssh_url_never_yields_an_option_or_shell_syntax(void **state) {
+static void test_ssh_url_never_yields_an_option_or_shell_syntax(void **) {
     static const char alphabet[] = "ab1-@:[]/ $'";
     struct ssh_target t;
-    (void) state;
     assert_int_equal(ssh_parse("ssh://ann@corp@[2001:db8::1]:2222", &t, NULL), 0);
     assert_string_equal(t.user, "ann@corp");
     assert_string_equal(t.host, "2001:db8::1");
@@ -197,8 +191,7 @@ static void test_ssh_url_never_yields_an_option_or_shell_syntax(void **state) {
     }
 }
 
-static void test_damaged_deploy_token_writes_nothing(void **state) {
-    (void) state;
+static void test_damaged_deploy_token_writes_nothing(void **) {
     for (int round = 0; round < 2000; round++) {
         /* {"cas":"x","identity":"y","schedulers":["a"]} */
         char token[] = "orlop-deploy-eyJjYXMiOiJ4IiwiaWRlbnRpdHkiOiJ5Iiwic2NoZWR1bGVycyI6WyJhIl19";
@@ -216,9 +209,8 @@ static int load_release(const char *sums, const char *arch) {
     return result;
 }
 
-static void test_release_is_chosen_by_architecture_and_verified(void **state) {
+static void test_release_is_chosen_by_architecture_and_verified(void **) {
     char hex[FILES_HEX];
-    (void) state;
     files_sha256("x", 1, hex);
     assert_int_equal(files_write_in_dir(".", "x", 1, NULL, "install.sh"), 0);
     assert_int_equal(files_write_in_dir(".", "x", 1, NULL, "orlop-1.10.0-linux-arm64.tar.gz"), 0);

@@ -38,7 +38,7 @@ static void run(const char *template, const char *want, bool fails) {
     json_decref(row);
 }
 
-static void test_templates_print_as_with_docker(void **state) {
+static void test_templates_print_as_with_docker(void **) {
     static const struct item items[] = {
         {"plain", "plain"},
         {"{{.Name}}\\t{{ .State }}", "shop-web-1\trunning"},
@@ -62,12 +62,10 @@ static void test_templates_print_as_with_docker(void **state) {
         {"{{index (split .Name \"-\") 1}} {{truncate .Name 4}} {{len .Publishers}}", "web shop 2"},
         {"{{if .Health}}{{range .Publishers}}{{.Bogus}}{{end}}{{end}}", ""},
     };
-    (void) state;
     for (size_t i = 0; i < array_len(items); i++) run(items[i].template, items[i].want, false);
 }
 
-static void test_json_of_a_row_has_no_helpers(void **state) {
-    (void) state;
+static void test_json_of_a_row_has_no_helpers(void **) {
     run("{{json .}}",
         "{\"ExitCode\":3,\"Health\":\"\",\"Name\":\"shop-web-1\",\"None\":null,\"Publishers\":"
         "[{\"PublishedPort\":80,\"URL\":\"::\"},{\"PublishedPort\":81,\"URL\":\"\"}],"
@@ -75,7 +73,7 @@ static void test_json_of_a_row_has_no_helpers(void **state) {
         false);
 }
 
-static void test_templates_that_are_wrong_are_refused(void **state) {
+static void test_templates_that_are_wrong_are_refused(void **) {
     static const struct item items[] = {
         {"{{.Bogus}}", "unknown field 'Bogus'; available: Name, State, ExitCode, Health, "
                        "Publishers, None, Label"},
@@ -94,17 +92,15 @@ static void test_templates_that_are_wrong_are_refused(void **state) {
         {"{{((((((((((((((((((((.Name))))))))))))))))))))}}", "template is nested too deeply"},
         {"{{}}", "invalid action"},
     };
-    (void) state;
     for (size_t i = 0; i < array_len(items); i++) run(items[i].template, items[i].want, true);
 }
 
-static void test_a_container_is_shown_as_docker_shows_it(void **state) {
+static void test_a_container_is_shown_as_docker_shows_it(void **) {
     char name[] = "shop-web-1", web[] = "web", shop[] = "shop", key[] = "tier", value[] = "front",
          command[] = "sh -c 'echo web is up; sleep inf'", ip[] = "127.0.0.1";
     Orlop__TaskInfo t = ORLOP__TASK_INFO__INIT;
     Orlop__KeyValue label = ORLOP__KEY_VALUE__INIT, *labels[] = {&label};
     Orlop__Port port = ORLOP__PORT__INIT, *ports[] = {&port};
-    (void) state;
     Orlop__TaskStatus status = ORLOP__TASK_STATUS__INIT;
     status.state = ORLOP__TASK_STATE__RUNNING;
     t.status = &status;
@@ -129,19 +125,18 @@ static void test_a_container_is_shown_as_docker_shows_it(void **state) {
     json_decref(row);
 }
 
-static void test_formats_are_looked_at_before_anything_is_asked_for(void **state) {
+static void test_formats_are_looked_at_before_anything_is_asked_for(void **) {
     static const struct usage u = {.line = "x"};
     static const char *const right[] = {NULL, "table", "json", "{{.Name}}",
                                         "table {{.Name}}\\t{{.ID}}"},
                              *const wrong[] = {"yaml", "", "table x", "{{.Name", "{{if .Name}}"};
-    (void) state;
     for (size_t i = 0; i < array_len(right); i++)
         assert_int_equal(rows_check_format(&u, right[i]), 0);
     for (size_t i = 0; i < array_len(wrong); i++)
         assert_int_equal(rows_check_format(&u, wrong[i]), EXIT_USAGE);
 }
 
-static void test_a_field_is_in_text_template_and_json(void **state) {
+static void test_a_field_is_in_text_template_and_json(void **) {
     static const struct field fields[] = {
         {"Size", "disk.size_bytes", rows_bytes, COLUMN, NULL},
         {"InUse", NULL, rows_format_yes_no, COLUMN_OF_SEVERAL, NULL},
@@ -154,17 +149,15 @@ static void test_a_field_is_in_text_template_and_json(void **state) {
                    0, NULL);
     json_t *shown = rows_format_fields(&rows, row);
     char *text = json_dumps(shown, JSON_COMPACT);
-    (void) state;
     assert_string_equal(text, "{\"Size\":\"1.5 KiB\",\"InUse\":\"yes\",\"Labels\":\"a=1,b=\"}");
     free(text);
     json_decref(shown);
     json_decref(row);
 }
 
-static void test_names_are_sorted_by_their_numbers(void **state) {
+static void test_names_are_sorted_by_their_numbers(void **) {
     json_t *list =
         json_loads("[{\"n\": \"web-10\"}, {\"n\": \"web-2\"}, {\"n\": \"db\"}]", 0, NULL);
-    (void) state;
     char *text = json_dumps(rows_sort(list, "n"), JSON_COMPACT);
     assert_string_equal(text, "[{\"n\":\"db\"},{\"n\":\"web-2\"},{\"n\":\"web-10\"}]");
     free(text);
@@ -197,10 +190,9 @@ static struct strv many(const char *behind) {
     return all;
 }
 
-static void test_an_image_of_many_names_is_listed_soon(void **state) {
+static void test_an_image_of_many_names_is_listed_soon(void **) {
     Orlop__ImageInfo m = ORLOP__IMAGE_INFO__INIT;
     struct strv names = many(":a");
-    (void) state;
     assert_int_equal(strv_add(&names, "7:b"), 0);
     m.names = names.v;
     m.n_names = names.n;
@@ -212,13 +204,12 @@ static void test_an_image_of_many_names_is_listed_soon(void **state) {
     strv_fini(&names);
 }
 
-static void test_many_images_are_measured_soon(void **state) {
+static void test_many_images_are_measured_soon(void **) {
     static Orlop__ImageInfo images[MANY], *of_images[MANY];
     static Orlop__ImageUsage sizes[MANY], *of_sizes[MANY];
     const Orlop__ImageListAnswer list = {.images = of_images, .n_images = array_len(images)};
     const Orlop__ImageUsageAnswer usage = {.images = of_sizes, .n_images = array_len(sizes)};
     struct strv digests = many("");
-    (void) state;
     for (size_t i = 0; i < array_len(images); i++) {
         orlop__image_info__init(of_images[i] = &images[i]);
         images[i].digest = digests.v[i];
@@ -235,11 +226,10 @@ static void test_many_images_are_measured_soon(void **state) {
     strv_fini(&digests);
 }
 
-static void test_many_variables_of_an_image_are_shown_soon(void **state) {
+static void test_many_variables_of_an_image_are_shown_soon(void **) {
     Orlop__TaskInfo t = ORLOP__TASK_INFO__INIT;
     const Orlop__TaskInspectAnswer a = {.info = &t};
     struct strv env = many("=a");
-    (void) state;
     assert_int_equal(strv_add(&env, "7=b"), 0);
     json_t *image = json_pack("{s:o}", "Env", docker_json_string_array(env.v, env.n));
     looks = 0;
@@ -251,12 +241,11 @@ static void test_many_variables_of_an_image_are_shown_soon(void **state) {
     strv_fini(&env);
 }
 
-static void test_many_volumes_of_an_image_are_refused_soon(void **state) {
+static void test_many_volumes_of_an_image_are_refused_soon(void **) {
     json_t *volumes = json_object(), *image = json_pack("{s:o}", "Volumes", volumes),
            *body = json_pack("{s:s}", "Image", "a");
     struct strv paths = many("");
     struct err err = {0};
-    (void) state;
     for (size_t i = 0; i < MANY; i++) json_object_set_new(volumes, paths.v[i], json_object());
     const struct docker_create_options wish = {.container = "c", .app = "c", .image = image};
     assert_null(docker_container_to_compose(body, &wish, &err));

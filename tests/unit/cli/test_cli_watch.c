@@ -94,8 +94,7 @@ static void test_include(void **state) {
     trigger_fini(&t);
 }
 
-static bool not_skipped(void *ctx, const char *folder) {
-    (void) ctx;
+static bool not_skipped(void *, const char *folder) {
     return !strstr(folder, "/skipped");
 }
 
@@ -172,8 +171,7 @@ static void test_a_folder_is_told_by_each_of_its_paths(void **state) {
     watch_tree_close(&t);
 }
 
-static bool no_log(void *ctx, const char *path) {
-    (void) ctx;
+static bool no_log(void *, const char *path) {
     return !strstr(path, ".log");
 }
 

@@ -33,8 +33,7 @@ static void put(const char *path, const char *text) {
 }
 
 /* As Docker has them; but it is said, and where. */
-static void test_letters_that_are_not_utf8_are_told_of(void **state) {
-    (void) state;
+static void test_letters_that_are_not_utf8_are_told_of(void **) {
     char dir[] = "/tmp/compose-latin-XXXXXX", before[4096];
     char variable[] = "C=K\366ln", unused[] = "UNUSED=\366";
     char *const variables[] = {variable, unused, NULL};
@@ -81,8 +80,7 @@ static char *file_of(const char *path, bool json) {
     return m.text;
 }
 
-static void test_what_is_printed_reads_as_the_same_again(void **state) {
-    (void) state;
+static void test_what_is_printed_reads_as_the_same_again(void **) {
     char dir[] = "/tmp/compose-again-XXXXXX", before[4096];
     assert_non_null(getcwd(before, sizeof before));
     assert_non_null(mkdtemp(dir));
@@ -102,8 +100,7 @@ static void test_what_is_printed_reads_as_the_same_again(void **state) {
 }
 
 /* Its name, and the paths that begin there; and PWD when no shell has set it. */
-static void test_load_by_a_link_to_the_folder_is_the_same(void **state) {
-    (void) state;
+static void test_load_by_a_link_to_the_folder_is_the_same(void **) {
     char dir[] = "/tmp/compose-link-XXXXXX", before[4096], pwd[4096] = "PWD=";
     char *const none[] = {NULL}, *const shell[] = {pwd, NULL};
     assert_non_null(getcwd(before, sizeof before));
@@ -128,8 +125,7 @@ static void test_load_by_a_link_to_the_folder_is_the_same(void **state) {
 }
 
 /* --env-file, COMPOSE_ENV_FILES, .env: the first of them alone. */
-static void test_env_files_are_those_that_are_named(void **state) {
-    (void) state;
+static void test_env_files_are_those_that_are_named(void **) {
     static const struct {
         const char *environ[3], *image;
     } t[] = {{{NULL}, "nginx:dot"},
@@ -156,8 +152,7 @@ static void write_text(const char *path, const char *text) {
 }
 
 /* What a terminal or a reader of JSON gets of a name that a stranger chose. */
-static void test_name_of_a_file_may_be_any_bytes(void **state) {
-    (void) state;
+static void test_name_of_a_file_may_be_any_bytes(void **) {
     char dir[] = "/tmp/orlop-compose-XXXXXX", path[64];
     assert_non_null(mkdtemp(dir));
     snprintf(path, sizeof path, "%s/\xff\x1b[31m.yaml", dir);
@@ -196,8 +191,7 @@ static size_t issues_in(const char *dir) {
     return n;
 }
 
-static void test_second_default_file_is_told_unless_it_is_the_same(void **state) {
-    (void) state;
+static void test_second_default_file_is_told_unless_it_is_the_same(void **) {
     char dir[] = "/tmp/orlop-compose-XXXXXX", path[64], link[64];
     assert_non_null(mkdtemp(dir));
     snprintf(path, sizeof path, "%s/docker-compose.yml", dir);
@@ -228,8 +222,7 @@ static void assert_found(const char *dir, const char *image, size_t passed) {
     compose_project_free(p);
 }
 
-static void test_files_of_others_in_a_shared_folder_are_not_found(void **state) {
-    (void) state;
+static void test_files_of_others_in_a_shared_folder_are_not_found(void **) {
     static const char *const theirs[][2] = {
         {"compose.yaml", "services: {a: {image: first}}\n"},
         {"compose.override.yml", "services: {a: {image: theirs}}\n"},
@@ -283,8 +276,7 @@ static void put_project(const char *image, const char *mount) {
     put("compose.yaml", text);
 }
 
-static void test_files_that_containers_can_write_are_held(void **state) {
-    (void) state;
+static void test_files_that_containers_can_write_are_held(void **) {
     static const struct {
         const char *mount, *later, *with_override;
     } mounts[] = {{".:/m", "first 1 ours", NULL},

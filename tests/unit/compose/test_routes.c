@@ -113,10 +113,9 @@ static void tell(const char *service, struct buf *out) {
     compose_project_free(p);
 }
 
-static void test_each_case(void **state) {
+static void test_each_case(void **) {
     struct buf said;
     int wrong = 0;
-    (void) state;
     buf_init(&said, 4096);
     for (size_t i = 0; i < array_len(cases); i++, buf_reset(&said)) {
         const char *want = cases[i].says;

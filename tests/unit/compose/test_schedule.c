@@ -47,8 +47,7 @@ static void moments(const char *text, const char *zone, const char *from, ...) {
     va_end(ap);
 }
 
-static void test_fields(void **state) {
-    (void) state;
+static void test_fields(void **) {
     moments("*/25 * * * *", NULL, "2027-01-01 23:25", "2027-01-01 23:50", "2027-01-02 00:00", NULL);
     moments("5,10-20/10 3 * * *", NULL, "2027-12-31 03:05", "2027-12-31 03:10", "2027-12-31 03:20",
             "2028-01-01 03:05", NULL);
@@ -68,7 +67,7 @@ static void test_fields(void **state) {
     moments("0 0 */12 * fri", NULL, "2027-01-02 00:00", "2027-06-25", "2027-08-13", NULL);
 }
 
-static void test_what_is_no_schedule(void **state) {
+static void test_what_is_no_schedule(void **) {
     static const char *const bad[] = {"",
                                       "* * * *",
                                       "* * * * * *",
@@ -94,14 +93,12 @@ static void test_what_is_no_schedule(void **state) {
                                       "@every 500ms",
                                       "@every 9999999h"};
     struct schedule s;
-    (void) state;
     for (size_t i = 0; i < array_len(bad); i++)
         if (schedule_parse(bad[i], NULL, &s, NULL) != -EINVAL) fail_msg("taken: %s", bad[i]);
 }
 
-static void test_summer_time(void **state) {
+static void test_summer_time(void **) {
     const char *berlin = "Europe/Berlin";
-    (void) state;
     moments("30 2 * * *", berlin, "2025-03-29 00:00", "2025-03-29 02:30:00 +0100",
             "2025-03-30 03:00:00 +0200", "2025-03-31 02:30:00 +0200", NULL);
     moments("0,30 2,3 * * *", berlin, "2025-03-30 00:00", "2025-03-30 03:00", "2025-03-30 03:30",
@@ -130,8 +127,7 @@ static int32_t offset_by_libc(time_t t) {
     return (int32_t) tm.tm_gmtoff;
 }
 
-static void test_zones_are_as_the_c_library_has_them(void **state) {
-    (void) state;
+static void test_zones_are_as_the_c_library_has_them(void **) {
     for (size_t i = 0; i < array_len(zones); i++) {
         const struct schedule s = parsed("@daily", zones[i]);
         assert_int_equal(setenv("TZ", zones[i], 1), 0);
@@ -148,9 +144,8 @@ static void test_zones_are_as_the_c_library_has_them(void **state) {
 }
 
 /* Whatever the clocks do, each day has its one run. */
-static void test_once_a_day(void **state) {
+static void test_once_a_day(void **) {
     static const char *const texts[] = {"0 0 * * *", "45 1 * * *", "15 2 * * *"};
-    (void) state;
     for (size_t i = 0; i < array_len(zones) * array_len(texts); i++) {
         const struct schedule s = parsed(texts[i % array_len(texts)], zones[i / array_len(texts)]);
         assert_int_equal(
@@ -159,10 +154,9 @@ static void test_once_a_day(void **state) {
     }
 }
 
-static void test_the_last_one(void **state) {
+static void test_the_last_one(void **) {
     const struct schedule s = parsed("10,11 2 * * mon", "Europe/Berlin");
     int64_t from = utc("2027-01-01 00:00");
-    (void) state;
     assert_int_equal(schedule_last_run_between(&s, from, utc("2027-01-04 01:10") - 1), 0);
     assert_int_equal(schedule_last_run_between(&s, from, utc("2027-01-04 01:10")),
                      utc("2027-01-04 01:10"));
@@ -175,13 +169,12 @@ static void test_the_last_one(void **state) {
 }
 
 /* Its clocks leave out New Year's Day for 50 years. They could do so up to the year 9999, and a scheduler would look that far. */
-static void test_no_zone_makes_the_search_long(void **state) {
+static void test_no_zone_makes_the_search_long(void **) {
     enum { CHANGES = 100, HALF_S = ZONE_DAY_S / 2 };
     int64_t untils[CHANGES];
     int32_t offsets[CHANGES];
     Orlop__Zone z = ORLOP__ZONE__INIT;
     struct schedule s;
-    (void) state;
     for (int i = 0; i < CHANGES; i++) {
         untils[i] = zone_date_to_epoch_days((struct zone_date){2030 + i / 2, i % 2 ? 7 : 1, 1}) *
                         ZONE_DAY_S +
@@ -197,13 +190,12 @@ static void test_no_zone_makes_the_search_long(void **state) {
     assert_int_equal(schedule_next(&s, utc("2040-06-01 00:00")), utc("2080-01-01 00:00"));
 }
 
-static void test_what_is_no_zone(void **state) {
+static void test_what_is_no_zone(void **) {
     static const char *const names[] = {
         "", "Europe", "Mars/Olympus", "../../../etc/passwd", "Europe/../UTC", "localtime"};
     Orlop__Zone *z;
     char *data;
     size_t len;
-    (void) state;
     for (size_t i = 0; i < array_len(names); i++)
         assert_int_equal(zone_file_load(names[i], &arena, &z, NULL), -EINVAL);
     assert_int_equal(

@@ -40,17 +40,16 @@ static const Orlop__AppVariables *stored(void *ctx, const char *name) {
 }
 
 /* The plaintext follows CIPHER, and its literal reading is always the same. */
-static int decrypt(const char *data, size_t len, const char *input_type, const char *output_type,
-                   char **ret, size_t *ret_len, struct err *err) {
-    (void) len, (void) input_type, (void) err;
+static int decrypt(const char *data, size_t, const char *, const char *output_type, char **ret,
+                   size_t *ret_len, struct err *err) {
+    (void) err;
     *ret = mem_strdup(str_eq(output_type, "json") ? "{\"A\": \"literal\"}" : data + strlen(CIPHER));
     assert_non_null(*ret);
     *ret_len = strlen(*ret);
     return 0;
 }
 
-static int teardown(void **state) {
-    (void) state;
+static int teardown(void **) {
     compose_project_free(steal_ptr(&project));
     arena_fini(&arena);
     return 0;
@@ -87,11 +86,10 @@ static const char *issues(void) {
     return text;
 }
 
-static void test_precedence(void **state) {
+static void test_precedence(void **) {
     static const char yaml[] = WEB("environment: [A, B, C, REF]");
     static const char dotenv[] = "A=file\nC=file\nREF=${A}-${B}\n";
     char *values[] = {"A", "stored", "B", "$b 'x'\n", NULL};
-    (void) state;
     for (int has_name = 0; has_name <= 1; has_name++) {
         const struct compose_options o = {.project_name = has_name ? "shop" : NULL};
         assert_int_equal(load(o, yaml, dotenv, values), 0);
@@ -111,10 +109,9 @@ static void test_precedence(void **state) {
     assert_string_equal(value_of("A"), "shell");
 }
 
-static void test_variables_extend_dotenv(void **state) {
+static void test_variables_extend_dotenv(void **) {
     const struct compose_options o = {0};
     char *values[] = {"A", "stored", "B", "stored", NULL};
-    (void) state;
     assert_int_equal(load(o, WEB("env_file: .env"), NULL, NULL), -EINVAL);
     assert_true(compose_lacks_variables(project) && compose_name_is_known(project));
     assert_int_equal(load(o, WEB("env_file: ./.env, environment: [B=own]"), NULL, values), 0);
@@ -129,10 +126,9 @@ static void test_variables_extend_dotenv(void **state) {
     assert_string_equal(value_of("B"), "(unset)");
 }
 
-static void test_stored_files(void **state) {
+static void test_stored_files(void **) {
     const struct compose_options o = {0};
     char *values[] = {"named.env", "A='$a'", "/etc/x.env", "B=b", "../key.pem", "\xFF\n", NULL};
-    (void) state;
     assert_int_equal(
         load(o,
              WEB("env_file: [./named.env, /etc/x.env], secrets: [key]") "secrets: {key: {file: "
@@ -153,10 +149,9 @@ static void test_stored_files(void **state) {
     assert_null(strstr(issues(), "hunter"));
 }
 
-static void test_build_secret(void **state) {
+static void test_build_secret(void **) {
     const struct compose_options o = {0};
     const struct compose_build *b;
-    (void) state;
     assert_int_equal(load(o, WEB("build: {secrets: [key]}") "secrets: {key: {file: key.pem}}", NULL,
                           (char *[]){"key.pem", "text\n", NULL}),
                      0);
@@ -165,9 +160,8 @@ static void test_build_secret(void **state) {
     assert_string_equal(b->secrets[0].value, "text\n");
 }
 
-static void test_host_is_hidden(void **state) {
+static void test_host_is_hidden(void **) {
     const struct compose_options o = {.hide_host = true, .environ = (char *[]){"HOME=/tmp", NULL}};
-    (void) state;
     assert_int_equal(load(o, WEB("environment: [HOME, PWD]"), NULL, NULL), 0);
     assert_string_equal(value_of("HOME"), "(unset)");
     assert_string_equal(value_of("PWD"), ".");
@@ -175,9 +169,8 @@ static void test_host_is_hidden(void **state) {
     assert_string_equal(value_of("PWD"), "/srv");
 }
 
-static void test_name_that_needs_a_variable(void **state) {
+static void test_name_that_needs_a_variable(void **) {
     const struct compose_options o = {0};
-    (void) state;
     assert_int_equal(load(o, "name: shop\n---\nname: ${A:?}\nservices: {}", NULL, NULL), -EINVAL);
     assert_false(compose_name_is_known(project));
 }
@@ -197,9 +190,8 @@ static int load_encrypted(enum compose_sops_values reading, char *text) {
     return r ? r : compose_to_manifest(project, &arena, &app);
 }
 
-static void test_encrypted_readings(void **state) {
+static void test_encrypted_readings(void **) {
     char text[] = CIPHER "A=\"a\\nb\"\nSAME=x\nB=${SAME} # note\n";
-    (void) state;
     assert_int_equal(load_encrypted(COMPOSE_SOPS_COMPOSE, text), 0);
     assert_string_equal(value_of("A"), "a\nb");
     assert_string_equal(value_of("B"), "x");

@@ -129,10 +129,9 @@ static void convert(const char *service, struct buf *out) {
     compose_project_free(p);
 }
 
-static void test_each_case(void **state) {
+static void test_each_case(void **) {
     struct buf result;
     int failures = 0;
-    (void) state;
     buf_init(&result, 4096);
     for (size_t i = 0; i < array_len(cases); i++, buf_reset(&result)) {
         convert(cases[i].service, &result);
@@ -163,7 +162,7 @@ static bool compare_with_regexec(struct compose_project *c, const char *regex, c
     return matches;
 }
 
-static void test_a_redirect_is_what_a_regex_engine_computes(void **state) {
+static void test_a_redirect_is_what_a_regex_engine_computes(void **) {
     static const char *const parts[][6] = {
         {"^https://", "https?://", "^http://", "^https?:\\/\\/", "^http.?://", "^"},
         {"", "www\\.", "(?:www\\.)?", "www.", "w*", "w?"},
@@ -173,7 +172,6 @@ static void test_a_redirect_is_what_a_regex_engine_computes(void **state) {
                                           "https://www.a.test/"};
     struct compose_project *c = cf_project_new();
     unsigned redirects = 0;
-    (void) state;
     for (unsigned n = 0; n < 6 * 6 * 6 * 6; n++) {
         const char *regex = cf_printf(c, "%s%s%s%s", parts[0][n % 6], parts[1][n / 6 % 6],
                                       parts[2][n / 36 % 6], parts[3][n / 216]);

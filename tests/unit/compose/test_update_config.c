@@ -24,8 +24,7 @@ static Orlop__App *load(const char *config) {
     return app;
 }
 
-static void test_only_an_explicit_pause_pauses(void **state) {
-    (void) state;
+static void test_only_an_explicit_pause_pauses(void **) {
     const Orlop__Service *s = load("{monitor: 1s}")->services[0];
     assert_int_equal(s->update->failure_action, ORLOP__UPDATE_CONFIG__ACTION__ROLL_BACK);
     assert_int_equal(s->rollback->failure_action, ORLOP__UPDATE_CONFIG__ACTION__PAUSE);

@@ -11,15 +11,12 @@
 #include "runtime/image/digest.h"
 #include "runtime/image/manifest.h"
 
-static void on_sent(void *ctx, uint64_t bytes) {
-    (void) ctx;
-    (void) bytes;
+static void on_sent(void *, uint64_t) {
 }
 
 /* A proxy that has taken all of a large layer passes it on, and a registry on S3 copies it at the end: for minutes they
  * say nothing. */
-static void test_push_waits_for_the_registry_to_work(void **state) {
-    (void) state;
+static void test_push_waits_for_the_registry_to_work(void **) {
     static const struct reply script[] = {
         {.to = "POST /v2/web/app/blobs/uploads/ ", .head = "202 Go\r\nLocation: /up?a=1\r\n"},
         {.to = "PATCH /up?a=1 ", .head = "202 Go\r\nLocation: /up?a=2\r\n", .how = LATE},
@@ -38,8 +35,7 @@ static void test_push_waits_for_the_registry_to_work(void **state) {
 
 /* The numbers are those of Amazon (201 for what has only arrived), Pulp (204) and Quay of old (202 for a manifest); one
  * has trouble first, and one says nothing of where it goes on. */
-static void test_push_takes_every_success(void **state) {
-    (void) state;
+static void test_push_takes_every_success(void **) {
     static const struct reply script[] = {
         {.to = "GET /v2/ ", .head = "503 Busy\r\n", .times = 1},
         {.to = "GET /v2/ ", .head = JSON, .body = "{}"},
@@ -79,8 +75,7 @@ static int push(struct rig *r, const struct reply *script, struct fetch_blob *b,
 }
 
 /* What the registry has in another repository is taken over there, if it wants to and we may read it. */
-static void test_push_mounts_what_is_there(void **state) {
-    (void) state;
+static void test_push_mounts_what_is_there(void **) {
 #define MOUNT "POST /v2/web/app/blobs/uploads/?mount=sha256%3A" HEX64 "&from=base%2Fos "
 #define BOTH                                                                                       \
     "GET "                                                                                         \
@@ -136,8 +131,7 @@ static void test_push_mounts_what_is_there(void **state) {
 }
 
 /* Old registries know Docker's types alone; what they got has another digest then. */
-static void test_push_in_dockers_words_where_others_are_refused(void **state) {
-    (void) state;
+static void test_push_in_dockers_words_where_others_are_refused(void **) {
     static const char *const refusals[] = {"415 No\r\n", "400 No\r\n"};
     for (size_t i = 0; i < array_len(refusals); i++) {
         const struct reply script[] = {
@@ -170,8 +164,7 @@ static void test_push_in_dockers_words_where_others_are_refused(void **state) {
 }
 
 /* More than sockets hold, and nobody takes it; then the file here lacks what it should have. */
-static void test_push_that_is_stuck_says_where(void **state) {
-    (void) state;
+static void test_push_that_is_stuck_says_where(void **) {
     static const struct reply script[] = {
         {.to = "POST /v2/", .head = "202 Go\r\nLocation: /up\r\n"},
         {.to = "PATCH /up ", .head = "202 Go\r\nLocation: /up\r\n", .how = SILENT},

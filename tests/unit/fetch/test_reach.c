@@ -16,16 +16,14 @@
 #include "rig.h"
 #include "runtime/fetch/manifest.h"
 
-static void test_loopback_is_told_by_the_host(void **state) {
-    (void) state;
+static void test_loopback_is_told_by_the_host(void **) {
     assert_true(http_is_loopback("http://localhost:5001/token"));
     assert_true(http_is_loopback("http://[::1]:5001/token"));
     assert_false(http_is_loopback("http://localhost:x@tokens.example/token"));
 }
 
 /* Where a registry from afar sends us, to a server of ours here, is reached without the proxy. */
-static void test_a_proxy_opens_no_way_to_this_machine(void **state) {
-    (void) state;
+static void test_a_proxy_opens_no_way_to_this_machine(void **) {
     static const struct reply script[] = {{.to = "GET /", .head = JSON, .body = MANIFEST}, {0}};
     static const char *const names[] = {"none_at_all", "http_proxy", "https_proxy", "ALL_PROXY"};
     for (size_t i = 0; i < array_len(names); i++) {
@@ -44,8 +42,7 @@ static void test_a_proxy_opens_no_way_to_this_machine(void **state) {
 }
 
 /* Whoever names it, unless the machine's own settings do, too. */
-static void test_a_tenant_has_nothing_asked_that_only_this_machine_reaches(void **state) {
-    (void) state;
+static void test_a_tenant_has_nothing_asked_that_only_this_machine_reaches(void **) {
     enum { NOBODY, MIRROR, SETTINGS, CERTIFICATES, WAYS };
     static const struct reply script[] = {{.to = "GET /", .head = JSON, .body = MANIFEST}, {0}};
     for (int by = NOBODY; by < WAYS; by++) {
@@ -89,8 +86,7 @@ static void expect_barred(const char *registry) {
     mem_free(r);
 }
 
-static void test_a_proxy_opens_no_private_network_to_a_tenant(void **state) {
-    (void) state;
+static void test_a_proxy_opens_no_private_network_to_a_tenant(void **) {
     expect_barred("10.1.2.3:5000");
     expect_barred("[fd00::1]:5000");
 }
@@ -111,8 +107,7 @@ static void enter_own_network(void) {
 }
 
 /* A machine may have an address that all the world reaches; what listens there need not be for all the world. */
-static void test_a_tenant_has_nothing_asked_by_the_machines_own_address(void **state) {
-    (void) state;
+static void test_a_tenant_has_nothing_asked_by_the_machines_own_address(void **) {
     enter_own_network();
     assert_int_equal(setenv("no_proxy", "*", 1), 0);
     expect_barred(OWN_ADDRESS ":5000");
@@ -134,10 +129,9 @@ static int ask_by_name(struct http *h, int hosts, const struct server *s) {
 }
 
 /* Its owner says what the name means, each time anew. A registry that is here may be known by a name, too. */
-static void test_the_name_of_a_registry_from_afar_leads_not_to_this_machine(void **state) {
+static void test_the_name_of_a_registry_from_afar_leads_not_to_this_machine(void **) {
     static const struct reply script[] = {{.to = "GET /", .head = JSON, .body = "{}"}, {0}};
     struct server far, near;
-    (void) state;
     enter_own_network();
     if (unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0) skip();
     assert_int_equal(mount("none", "/etc", "tmpfs", 0, NULL), 0); /* not every root has that file */

@@ -206,8 +206,7 @@ static const struct {
      true},
 };
 
-static void test_manifest(void **state) {
-    (void) state;
+static void test_manifest(void **) {
     for (size_t i = 0; i < array_len(manifests); i++) {
         struct rig *r = mem_alloc(sizeof *r);
         struct fetch_reply found;
@@ -238,8 +237,7 @@ static void add_second(struct rig *r, const char *first, const char *second) {
     r->registry.n = 2;
 }
 
-static void test_a_registry_that_has_spoken_is_not_asked_elsewhere(void **state) {
-    (void) state;
+static void test_a_registry_that_has_spoken_is_not_asked_elsewhere(void **) {
     static const struct reply script[] = {
         {.to = "GET /", .head = JSON, .body = MANIFEST, .times = 1},
         {.to = "GET /", .head = "", .how = GONE, .times = 1},
@@ -262,8 +260,7 @@ static void test_a_registry_that_has_spoken_is_not_asked_elsewhere(void **state)
 }
 
 /* It hung up on a client with TLS, and tells one without that it wants TLS: the first is what counts. */
-static void test_a_port_for_tls_is_not_blamed_for_its_400(void **state) {
-    (void) state;
+static void test_a_port_for_tls_is_not_blamed_for_its_400(void **) {
     static const struct reply script[] = {
         {.to = "GET /", .head = "400 Bad Request\r\nContent-Type: text/plain\r\n"}, {0}};
     struct rig *r = mem_alloc(sizeof *r);
@@ -278,12 +275,11 @@ static void test_a_port_for_tls_is_not_blamed_for_its_400(void **state) {
 }
 
 /* It would take a hundred times its bytes. */
-static void test_a_tenants_large_manifest_is_not_parsed(void **state) {
+static void test_a_tenants_large_manifest_is_not_parsed(void **) {
     static char text[IMAGE_TENANT_JSON_MAX + 2];
     static const struct reply script[] = {{.to = "GET /", .head = JSON, .body = text}, {0}};
     struct rig *r = mem_alloc(sizeof *r);
     struct fetch_reply found;
-    (void) state;
     (void) snprintf(text, sizeof text, "%*s", (int) sizeof text - 1, MANIFEST);
     rig_start(r, script);
     r->registry.endpoints[0].named = true;
@@ -418,13 +414,11 @@ static const struct {
      NULL},
 };
 
-static void on_bytes(void *ctx, uint64_t bytes) {
+static void on_bytes(void *, uint64_t bytes) {
     assert_true(bytes <= SIZE);
-    (void) ctx;
 }
 
-static void test_blob(void **state) {
-    (void) state;
+static void test_blob(void **) {
     struct fetch_blob b = {.size = SIZE};
     for (size_t i = 0; i < SIZE; i++) content[i] = (char) (i * 2654435761u >> 13);
     memcpy(damaged, content, SIZE);

@@ -26,7 +26,7 @@
 #include "runtime/fetch/settings.h"
 #include "runtime/image/platform.h"
 
-static void test_challenges(void **state) {
+static void test_challenges(void **) {
     static const struct {
         const char *text, *realm, *service;
         bool bearer, basic;
@@ -41,7 +41,6 @@ static void test_challenges(void **state) {
         {"", "", "", 0, 0},
         {"= , =\"", "", "", 0, 0},
     };
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         struct fetch_challenge c;
         fetch_challenge_parse(cases[i].text, &c);
@@ -52,10 +51,9 @@ static void test_challenges(void **state) {
     }
 }
 
-static void test_realm_that_is_too_long_is_none(void **state) {
+static void test_realm_that_is_too_long_is_none(void **) {
     char text[2048] = "Bearer realm=";
     struct fetch_challenge c;
-    (void) state;
     memset(text + 13, 'a', 1500);
     fetch_challenge_parse(text, &c);
     assert_string_equal(c.realm, "");
@@ -68,7 +66,7 @@ static int settings(const char *text, size_t n, struct fetch_settings *ret, stru
     return r;
 }
 
-static void test_endpoints(void **state) {
+static void test_endpoints(void **) {
     static const char text[] =
         "{\"registry-mirrors\":[\"https://m.example/\",\" http://10.1.2.3:80/hub \"],"
         "\"mirrors\":{\"quay.io\":[\"https://harbor.lan/v2/quay\",\"https://v2.example/a/v2/\"],"
@@ -96,7 +94,6 @@ static void test_endpoints(void **state) {
         {"localhost.example", "https://localhost.example"},
     };
     struct fetch_settings s;
-    (void) state;
     assert_int_equal(settings(text, sizeof text - 1, &s, NULL), 0);
     for (size_t i = 0; i < array_len(cases); i++) {
         struct fetch_endpoint e[FETCH_ENDPOINTS_MAX];
@@ -111,7 +108,7 @@ static void test_endpoints(void **state) {
     fetch_settings_fini(&s);
 }
 
-static void test_settings_with_a_mistake_name_it(void **state) {
+static void test_settings_with_a_mistake_name_it(void **) {
     static const struct {
         const char *text, *says;
     } cases[] = {
@@ -131,7 +128,6 @@ static void test_settings_with_a_mistake_name_it(void **state) {
         {"{\"insecure-registries\":[\"10.0.0.0/33\"]}", "file: insecure-registries: "},
         {"{\"insecure-registries\":[\"h:123456\"]}", "file: insecure-registries: "},
     };
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         struct fetch_settings s = {0};
         struct err err = {0};
@@ -143,7 +139,7 @@ static void test_settings_with_a_mistake_name_it(void **state) {
     }
 }
 
-static void test_settings_however_they_were_saved(void **state) {
+static void test_settings_however_they_were_saved(void **) {
     static const struct {
         const char *text;
         size_t n, insecure;
@@ -155,7 +151,6 @@ static void test_settings_however_they_were_saved(void **state) {
         {"\xff\xfe{\0}\0\n\0", 8, 0},
         {"{\"insecure-registries\":[],\"insecure-registries\":[\"a\"]}", 54, 1},
     };
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         struct fetch_settings s = {0};
         struct err err = {0};
@@ -193,7 +188,7 @@ static char *in_utf16(const char *text, size_t *n) {
     return wide;
 }
 
-static void test_certificates_in_files_of_all_kinds(void **state) {
+static void test_certificates_in_files_of_all_kinds(void **) {
     static const struct {
         const char *name, *before, *between, *behind;
         int n;
@@ -207,7 +202,6 @@ static void test_certificates_in_files_of_all_kinds(void **state) {
         {"a damaged one behind", "", "\n", BEGIN "\nMIIB\n" END "\n", 1},
         {"with other letters in it", "", "*", "", 0},
     };
-    (void) state;
     auto_free char *good = pem("", "\n", "");
     for (int i = -1; i < (int) array_len(cases); i++) {
         char got[2048] = "";
@@ -223,7 +217,7 @@ static void test_certificates_in_files_of_all_kinds(void **state) {
     }
 }
 
-static void test_whom_no_proxy_names(void **state) {
+static void test_whom_no_proxy_names(void **) {
     static const struct {
         const char *list, *host, *port;
         bool direct;
@@ -257,7 +251,6 @@ static void test_whom_no_proxy_names(void **state) {
         {":5000,", "reg.lan", "5000", false},
         {"[", "reg.lan", "5000", false},
     };
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++)
         if (fetch_no_proxy_matches(cases[i].list, cases[i].host, cases[i].port) != cases[i].direct)
             fail_msg("\"%s\" for %s:%s", cases[i].list ? cases[i].list : "", cases[i].host,
@@ -265,7 +258,7 @@ static void test_whom_no_proxy_names(void **state) {
 }
 
 /* Nothing is connected: these are questions. */
-static void test_where_a_registry_may_send_us(void **state) {
+static void test_where_a_registry_may_send_us(void **) {
     static const struct {
         const char *address;
         bool of_tenant, from_afar, from_loopback;
@@ -302,7 +295,6 @@ static void test_where_a_registry_may_send_us(void **state) {
         {"64:ff9b::a9fe:a9fe", false, false, false},
         {"64:ff9b:1::5db8:d822", false, true, true},
     };
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         struct sockaddr_in in = {.sin_family = AF_INET};
         struct sockaddr_in6 in6 = {.sin6_family = AF_INET6};
@@ -317,9 +309,8 @@ static void test_where_a_registry_may_send_us(void **state) {
     }
 }
 
-static void test_pauses(void **state) {
+static void test_pauses(void **) {
     const struct fetch_retry p = {.pause_ms = 2000, .wait_ms = 300000, .tries = 5};
-    (void) state;
     assert_int_equal(fetch_retry_delay_ms(&p, 1, 0, 503, 0), 2000);
     assert_int_equal(fetch_retry_delay_ms(&p, 3, -ECONNRESET, 200, 0), 8000);
     assert_int_equal(fetch_retry_delay_ms(&p, 5, 0, 503, 0), -1);
@@ -329,7 +320,7 @@ static void test_pauses(void **state) {
     assert_int_equal(fetch_retry_delay_ms(&p, 1, -EKEYREJECTED, 0, 0), -1);
 }
 
-static void test_platform_of_an_index(void **state) {
+static void test_platform_of_an_index(void **) {
     static const struct {
         const char *want, *entries[4]; /* "os/arch/variant" */
         int best;
@@ -343,7 +334,6 @@ static void test_platform_of_an_index(void **state) {
         {"linux/s390x", {"linux/amd64", "linux/arm64"}, -1},
         {"linux/s390x", {"", "linux/arm64"}, 0}, /* it names none */
     };
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         struct image_descriptor d[4] = {0};
         struct image_index_doc doc = {.entries = d};
@@ -359,7 +349,7 @@ static void test_platform_of_an_index(void **state) {
     }
 }
 
-static void test_a_32_bit_image_is_refused_with_the_reason(void **state) {
+static void test_a_32_bit_image_is_refused_with_the_reason(void **) {
     static const struct {
         const char *want, *there;
         bool sibling;
@@ -371,7 +361,6 @@ static void test_a_32_bit_image_is_refused_with_the_reason(void **state) {
         {"linux/arm64", "linux/arm", true},
         {"linux/arm64/v9", "linux/arm64/v8.2, linux/386", false},
     };
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         struct image_platform p;
         struct err err = {0};
@@ -384,13 +373,12 @@ static void test_a_32_bit_image_is_refused_with_the_reason(void **state) {
     }
 }
 
-static void test_a_tenant_gets_only_shared_credentials(void **state) {
+static void test_a_tenant_gets_only_shared_credentials(void **) {
     static const struct fetch_login login;
     char host[] = "Shared.lan:5000", *hosts[] = {host};
     const struct fetch_settings s = {.shared = {.v = hosts, .n = 1}};
     struct fetch_endpoint e[] = {{.host = "shared.lan:5000", .login = &login},
                                  {.host = "shared.lan", .login = &login}};
-    (void) state;
     fetch_withhold_credentials(&s, e, 2);
     assert_true(e[0].login && !e[0].withheld);
     assert_true(!e[1].login && e[1].withheld);
@@ -406,10 +394,9 @@ void __wrap_mem_free(void *p) {
     __real_mem_free(p);
 }
 
-static void test_credentials_are_wiped(void **state) {
+static void test_credentials_are_wiped(void **) {
     static const struct fetch_login login = {.user = "me", .password = "secret"};
     static struct fetch_response refused = {.challenge = "Basic realm=x"}, response;
-    (void) state;
     watching_frees = true;
     for (unsigned failing = 0; failing <= 2; failing++) {
         struct auth a;

@@ -58,17 +58,15 @@ static int renew_without(uint32_t refused) {
     return WEXITSTATUS(status);
 }
 
-static void test_no_workload_runs_before_the_generator_is_seeded_anew(void **state) {
-    (void) state;
+static void test_no_workload_runs_before_the_generator_is_seeded_anew(void **) {
     assert_int_equal(renew_without(0), 0);
     assert_int_equal(renew_without(RNDADDENTROPY), EXDEV);
     assert_int_equal(renew_without(RNDRESEEDCRNG), EXDEV);
 }
 
-static void test_each_machine_gets_bytes_of_its_own(void **state) {
+static void test_each_machine_gets_bytes_of_its_own(void **) {
     Orlop__GuestRenew one = ORLOP__GUEST_RENEW__INIT, two = ORLOP__GUEST_RENEW__INIT;
     uint8_t first[32];
-    (void) state;
     assert_int_equal(renew_set_time_entropy_and_id(&one, NULL), 0);
     assert_true(one.entropy.len >= sizeof first);
     memcpy(first, one.entropy.data, sizeof first);
@@ -76,11 +74,10 @@ static void test_each_machine_gets_bytes_of_its_own(void **state) {
     assert_memory_not_equal(first, two.entropy.data, sizeof first);
 }
 
-static void test_the_id_goes_into_a_plain_file_only(void **state) {
+static void test_the_id_goes_into_a_plain_file_only(void **) {
     static const char id[] = "0123456789abcdef0123456789abcdef";
     char dir[] = "/tmp/orlop-renew-XXXXXX", got[40];
     struct stat st = {0};
-    (void) state;
     assert_non_null(mkdtemp(dir));
     auto_fd int root = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
     bool made = mkdirat(root, "etc", 0700) == 0 && mkfifoat(root, "etc/machine-id", 0600) == 0;
@@ -108,10 +105,9 @@ int __wrap_fstat(int fd, struct stat *st) {
     return __real_fstat(fd, st);
 }
 
-static void test_the_checked_file_is_written(void **state) {
+static void test_the_checked_file_is_written(void **) {
     static const char id[] = "0123456789abcdef0123456789abcdef";
     char dir[] = "/tmp/orlop-renew-XXXXXX", got[sizeof id] = "";
-    (void) state;
     assert_non_null(mkdtemp(dir));
     auto_fd int root = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
     bool made = mkdirat(root, "etc", 0700) == 0 &&

@@ -37,10 +37,9 @@ static const char *cannot;
 
 static struct rig_spec box; /* made before: the rig counts its roots */
 
-static int start(const Orlop__GuestStart *s, struct arena *a, const char *const fifo[static 2],
+static int start(const Orlop__GuestStart *s, struct arena *, const char *const fifo[static 2],
                  struct guest_workload *ret, const char **phase, struct err *err) {
     const struct container_host host = {.cgroup_parent = rig.cgroup_parent};
-    (void) a;
     *phase = "clone";
     box.spec.argv = s->spec->argv;
     box.spec.n_argv = s->spec->n_argv;
@@ -55,17 +54,14 @@ static int renew(const Orlop__GuestRenew *r, struct err *err) {
 }
 static void ended(void) {
 }
-static bool lost(int channel) {
-    (void) channel;
+static bool lost(int) {
     return false;
 }
 
-static bool freeze(bool frozen) {
-    (void) frozen;
+static bool freeze(bool) {
     return true;
 }
-static int resume(const Orlop__GuestStart *s, int pidfd, struct err *err) {
-    (void) pidfd;
+static int resume(const Orlop__GuestStart *s, int, struct err *err) {
     return s->spec->tty ? err_say(err, -EADDRNOTAVAIL, "it cannot") : 0;
 }
 
@@ -255,8 +251,7 @@ static void kill_and_halt(struct host *h) {
 
 #define AWAIT(h, x) await(h, ORLOP__GUEST_UP__WHAT_##x)
 
-static void test_output_comes_before_the_end(void **state) {
-    (void) state;
+static void test_output_comes_before_the_end(void **) {
     struct host h;
     boot(&h, SH("echo out; echo err >&2; exit 3"), false);
     AWAIT(&h, STARTED);
@@ -267,8 +262,7 @@ static void test_output_comes_before_the_end(void **state) {
     assert_int_equal(halt(&h), 0);
 }
 
-static void test_missing_program_is_told_with_its_phase(void **state) {
-    (void) state;
+static void test_missing_program_is_told_with_its_phase(void **) {
     struct host h;
     boot(&h, (const char *const[]){"/no/such", NULL}, false);
     AWAIT(&h, FAILED);
@@ -278,8 +272,7 @@ static void test_missing_program_is_told_with_its_phase(void **state) {
 }
 
 /* The host refuses a frame whose text is none: the end of a long sentence may be half a letter. */
-static void test_any_name_can_be_told(void **state) {
-    (void) state;
+static void test_any_name_can_be_told(void **) {
     struct host h;
     char name[251] = "/", odd[251] = "/x";
     for (size_t i = 1; i + 2 < sizeof name; i += 2) memcpy(name + i, "\xc3\xbc", 2);
@@ -293,8 +286,7 @@ static void test_any_name_can_be_told(void **state) {
 }
 
 /* More than all windows and pipes together, both ways. */
-static void test_exec_gets_input_and_its_end(void **state) {
-    (void) state;
+static void test_exec_gets_input_and_its_end(void **) {
     struct host h;
     static uint8_t piece[GUEST_DATA_MAX];
     for (size_t i = 0; i < sizeof piece; i++) piece[i] = (uint8_t) (i * 31 >> 2);
@@ -321,8 +313,7 @@ static void test_exec_gets_input_and_its_end(void **state) {
     kill_and_halt(&h);
 }
 
-static void test_process_waits_for_credit(void **state) {
-    (void) state;
+static void test_process_waits_for_credit(void **) {
     struct host h;
     boot(&h, SH("yes"), false);
     AWAIT(&h, STARTED);
@@ -359,8 +350,7 @@ static void stand_and_resume(struct host *h, bool fails) {
     assert_true(hear(h));
 }
 
-static void test_a_saved_guest_begins_anew_with_another_host(void **state) {
-    (void) state;
+static void test_a_saved_guest_begins_anew_with_another_host(void **) {
     struct host h;
     boot(&h, SH("yes"), false);
     AWAIT(&h, STARTED);
@@ -378,8 +368,7 @@ static void test_a_saved_guest_begins_anew_with_another_host(void **state) {
     assert_int_equal(halt(&h), 0);
 }
 
-static void test_exec_has_a_terminal_of_its_size(void **state) {
-    (void) state;
+static void test_exec_has_a_terminal_of_its_size(void **) {
     struct host h;
     boot(&h, SH("exec sleep 1000"), false);
     AWAIT(&h, STARTED);
@@ -401,8 +390,7 @@ static void test_exec_has_a_terminal_of_its_size(void **state) {
     kill_and_halt(&h);
 }
 
-static void test_workload_with_a_terminal(void **state) {
-    (void) state;
+static void test_workload_with_a_terminal(void **) {
     struct host h;
     boot(&h, SH("tty; echo err >&2"), true);
     AWAIT(&h, ENDED);
@@ -411,8 +399,7 @@ static void test_workload_with_a_terminal(void **state) {
     assert_int_equal(halt(&h), 0);
 }
 
-static void test_signals_reach_whom_they_are_for(void **state) {
-    (void) state;
+static void test_signals_reach_whom_they_are_for(void **) {
     struct host h;
     boot(&h, SH("trap 'echo bye; exit 9' TERM; echo ready; while :; do sleep 0.01; done"), false);
     while (!strstr(buf_str(&h.out), "ready")) assert_true(hear(&h));
@@ -430,8 +417,7 @@ static void test_signals_reach_whom_they_are_for(void **state) {
 }
 
 /* Who is left behind keeps the streams open, and may not keep the end from being told. */
-static void test_exec_ends_though_others_have_its_streams(void **state) {
-    (void) state;
+static void test_exec_ends_though_others_have_its_streams(void **) {
     struct host h;
     boot(&h, SH("exec sleep 1000"), false);
     AWAIT(&h, STARTED);
@@ -463,8 +449,7 @@ static void send_input(struct host *h, uint64_t number, const void *data, size_t
     say(h, number, &m);
 }
 
-static void test_files_are_copied_both_ways(void **state) {
-    (void) state;
+static void test_files_are_copied_both_ways(void **) {
     struct host h;
     static char tar[64 << 10];
     boot(&h,
@@ -508,8 +493,7 @@ static size_t count_descriptors(pid_t pid) {
 }
 
 /* A health check is one each few seconds, for months. */
-static void test_execs_leave_nothing_behind(void **state) {
-    (void) state;
+static void test_execs_leave_nothing_behind(void **) {
     struct host h;
     size_t before = 0;
     boot(&h, SH("exec sleep 1000"), false);
@@ -523,8 +507,7 @@ static void test_execs_leave_nothing_behind(void **state) {
     kill_and_halt(&h);
 }
 
-static void test_host_that_goes_ends_the_workload(void **state) {
-    (void) state;
+static void test_host_that_goes_ends_the_workload(void **) {
     struct host h;
     int status;
     boot(&h, SH("exec sleep 1000"), false);

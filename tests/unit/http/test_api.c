@@ -31,9 +31,8 @@
 #include "runtime/fs/tar.h"
 #include "scheduler/core/method.h"
 
-static void test_it_has_each_method_for_people(void **state) {
+static void test_it_has_each_method_for_people(void **) {
     const struct api_call *call = api_calls;
-    (void) state;
     for (const struct method *m = method_table; m->number; m++) {
         if (m->flow == FLOW_INTERNAL) continue;
         assert_int_equal(call->method, m->number);
@@ -46,7 +45,7 @@ static void test_it_has_each_method_for_people(void **state) {
     assert_null(call->name);
 }
 
-static void test_json_that_is_refused(void **state) {
+static void test_json_that_is_refused(void **) {
     static const char *const cases[][2] = {
         {"[]", "the request: expected an object"},
         {"{\"app\": 1}", "app: expected a string"},
@@ -58,7 +57,6 @@ static void test_json_that_is_refused(void **state) {
         {"{\"no_deps\": 1}", "no_deps: expected true or false"},
         {"{\"request\": {\"client\": \"0g\"}}", "request.client: expected hex-encoded bytes"},
     };
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         struct err err = {0};
         struct arena a;
@@ -70,14 +68,13 @@ static void test_json_that_is_refused(void **state) {
     }
 }
 
-static void test_an_answer_is_what_the_command_prints(void **state) {
+static void test_an_answer_is_what_the_command_prints(void **) {
     static const char text[] = "{\"tasks\": [{}, {\"name\": \"a\\n\\\"\", \"slot\": 7, "
                                "\"current\": true, \"status\": {\"state\": \"running\"},"
                                "\"labels\": [{\"key\": \"k\"}, {}]}]}";
     struct buf got, wanted;
     struct arena a;
     size_t len;
-    (void) state;
     arena_init(&a, MESSAGE_BYTES);
     buf_init(&got, 1 << 20);
     buf_init(&wanted, 1 << 20);
@@ -96,10 +93,9 @@ static void test_an_answer_is_what_the_command_prints(void **state) {
 }
 
 /* Empty rows: two bytes each on the wire, and hundreds in memory. */
-static void test_an_answer_that_swells_is_refused(void **state) {
+static void test_an_answer_that_swells_is_refused(void **) {
     static uint8_t list[1 << 20];
     struct buf b;
-    (void) state;
     for (size_t i = 0; i < sizeof list; i += 2) list[i] = 1 << 3 | 2;
     buf_init(&b, 1 << 20);
     assert_false(
@@ -107,11 +103,10 @@ static void test_an_answer_that_swells_is_refused(void **state) {
     buf_fini(&b);
 }
 
-static void test_a_tenant_has_an_eighth_of_the_time(void **state) {
+static void test_a_tenant_has_an_eighth_of_the_time(void **) {
     const int64_t ms = 1000000, now = 1000000 * ms,
                   saved = HTTP_RATE_SAVED_MS / HTTP_RATE_PARTS * ms;
     struct err err = {0};
-    (void) state;
     http_rate_charge("a", saved, now);
     assert_int_equal(http_rate_admit("a", now, &err), 0);
     http_rate_charge("a", 100 * ms, now);
@@ -122,21 +117,19 @@ static void test_a_tenant_has_an_eighth_of_the_time(void **state) {
     assert_int_equal(http_rate_admit("", now, &err), 0);
 }
 
-static void test_hosts(void **state) {
-    (void) state;
+static void test_hosts(void **) {
     assert_true(http_auth_is_loopback("localhost") && http_auth_is_loopback("[::1]:80"));
     assert_false(http_auth_is_loopback(NULL) || http_auth_is_loopback("127.0.0.1.example.org") ||
                  http_auth_is_loopback("localhost:80@example.org"));
 }
 
-static void test_frames_byte_by_byte(void **state) {
+static void test_frames_byte_by_byte(void **) {
     static const char bytes[] = "\x01\x81\x01\0\0\0\x60" /* "a", and more */
                                 "\x89\x80\0\0\0\0"       /* a ping between */
                                 "\x80\x81\0\0\0\0b";
     struct ws_frame_reader f;
     struct ws_frame_message m = {0};
     int n = 0;
-    (void) state;
     ws_frame_init(&f);
     for (size_t i = 0; i + 1 < sizeof bytes; i++) {
         (void) buf_putc(&f.in, bytes[i]);
@@ -194,8 +187,8 @@ static void send_line(struct bus_stream *s, size_t n) {
     assert_int_equal(bus_send_pb(s, &batch.base), 0);
 }
 
-static void on_stream_over(void *ctx, struct bus_stream *s, const struct err *err) {
-    (void) ctx, (void) s, (void) err;
+static void on_stream_over(void *, struct bus_stream *, const struct err *err) {
+    (void) err;
     w.streams_over++;
 }
 
@@ -249,11 +242,10 @@ static void refuse_once(struct bus_stream *s) {
     bus_fail(s, w.again_ms ? -ENOENT : -EAGAIN, "no");
 }
 
-static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint32_t method,
-                       const uint8_t *body, size_t len) {
+static void on_request(void *, struct bus_conn *, struct bus_stream *s, uint32_t method,
+                       const uint8_t *, size_t len) {
     static const struct bus_stream_ops ops = {.closed = on_stream_over};
     static const Orlop__Empty nothing = ORLOP__EMPTY__INIT;
-    (void) ctx, (void) c, (void) body;
     if (len > CALL_AHEAD) {
         refuse_once(s);
         return;
@@ -277,12 +269,11 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint
     bus_end(s);
 }
 
-static int start_worker(void **state) {
+static int start_worker(void **) {
     static const struct bus_conn_ops scheduler = {.request = on_request}, nothing = {0};
     static struct http_ops ops;
     struct bus_listener *l;
     char url[32];
-    (void) state;
     ops = serve_ops;
     ops.request = on_viewer;
     list_init(&w.orlop.readers);
@@ -302,14 +293,12 @@ static int start_worker(void **state) {
     return http_server_new(&w.loop, fd, &ops, &w.orlop, &w.orlop.server, NULL);
 }
 
-static void on_bus_closed(void *ctx) {
-    (void) ctx;
+static void on_bus_closed(void *) {
     w.bus = NULL;
 }
 
-static int stop_worker(void **state) {
+static int stop_worker(void **) {
     int64_t end = clock_mono_ms() + DEADLINE_MS;
-    (void) state;
     bus_close(w.bus, on_bus_closed, NULL);
     while (w.bus) turn(end);
     return 0;
@@ -351,22 +340,19 @@ static void assert_status(const char *status, const char *line, size_t names) {
     assert_answer(status, fd);
 }
 
-static void test_what_is_refused_for_its_size_is_not_kept(void **state) {
-    (void) state;
+static void test_what_is_refused_for_its_size_is_not_kept(void **) {
     assert_status("413", "POST /api/v1/rollback", 2000);
     assert_in_range(w.arena_used, 0, 2000);
 }
 
-static void test_docker_gets_no_file_that_it_has_not_asked_for(void **state) {
-    (void) state;
+static void test_docker_gets_no_file_that_it_has_not_asked_for(void **) {
     assert_status("200", "GET /containers/web/archive?path=/root/.profile", 0);
     assert_status("500", "GET /containers/web/archive?path=/var/log", 0);
 }
 
-static void test_what_streams_fetch_ahead_is_bounded_for_all(void **state) {
+static void test_what_streams_fetch_ahead_is_bounded_for_all(void **) {
     struct pollfd all[HTTP_KEPT_BYTES / (2 * LARGE) + 1]; /* a buffer doubles */
     int64_t end = clock_mono_ms() + DEADLINE_MS;
-    (void) state;
     for (size_t i = 0; i < array_len(all); i++) {
         all[i] = (struct pollfd){.fd = send_request("GET /api/v1/logs", 0)};
         while (w.streams_over <= i) turn(end);
@@ -376,8 +362,7 @@ static void test_what_streams_fetch_ahead_is_bounded_for_all(void **state) {
     assert_in_range(cut_off, 1, array_len(all) - 1);
 }
 
-static void test_a_node_that_lies_about_changes_ends_no_worker(void **state) {
-    (void) state;
+static void test_a_node_that_lies_about_changes_ends_no_worker(void **) {
     assert_status("200", "GET /containers/a/changes", 0);
 }
 
@@ -397,18 +382,16 @@ static int detach_exec(void) {
     return fd;
 }
 
-static void test_an_exec_ends_once(void **state) {
+static void test_an_exec_ends_once(void **) {
     uint64_t before = w.orlop.n_told;
-    (void) state;
     auto_fd int fd = detach_exec();
     bus_end(w.exec);
     assert_answer("200", fd);
     assert_int_equal(w.orlop.n_told - before, 3); /* exec_create, exec_start, exec_die */
 }
 
-static void test_what_a_node_says_of_an_exec_takes_nobodys_room(void **state) {
+static void test_what_a_node_says_of_an_exec_takes_nobodys_room(void **) {
     enum { TOO_MANY = 1000 };
-    (void) state;
     w.orlop.followed += TOO_MANY;
     auto_fd int fd = detach_exec();
     size_t coming = w.orlop.coming;
@@ -418,17 +401,15 @@ static void test_what_a_node_says_of_an_exec_takes_nobodys_room(void **state) {
     assert_in_range(coming, 0, CALL_AHEAD - 1);
 }
 
-static void test_a_large_request_is_sent_again_less_often(void **state) {
-    (void) state;
+static void test_a_large_request_is_sent_again_less_often(void **) {
     assert_status("404", "POST /api/v1/task-list", CALL_AHEAD / 2);
     http_rate_charge(HTTP_RATE_VIEWERS, (int64_t) DEADLINE_MS * -1000000,
                      clock_mono_ns()); /* for the next */
     assert_true(w.again_ms - w.refused_ms >= 400);
 }
 
-static void test_a_request_under_way_waits_for_its_time(void **state) {
+static void test_a_request_under_way_waits_for_its_time(void **) {
     int64_t end = clock_mono_ms() + DEADLINE_MS;
-    (void) state;
     w.call = NULL;
     auto_fd int fd = send_request("POST /api/v1/task-list", SERVE_SMALL_BODY);
     while (!w.call || !list_empty(&w.call->asks)) turn(end);
@@ -437,9 +418,8 @@ static void test_a_request_under_way_waits_for_its_time(void **state) {
     assert_answer("200", fd);
 }
 
-static void test_an_upload_waits_for_its_time(void **state) {
+static void test_an_upload_waits_for_its_time(void **) {
     int64_t end = clock_mono_ms() + DEADLINE_MS;
-    (void) state;
     w.call = NULL;
     auto_fd int fd = send_request("POST /api/v1/snapshot-import", 0);
     while (!w.call) turn(end);
@@ -448,8 +428,7 @@ static void test_an_upload_waits_for_its_time(void **state) {
     assert_false(w.call->http->take(w.call, "x", 1));
 }
 
-static void test_viewers_wait_with_large_requests_alone(void **state) {
-    (void) state;
+static void test_viewers_wait_with_large_requests_alone(void **) {
     http_rate_charge(HTTP_RATE_VIEWERS, (int64_t) DEADLINE_MS * 1000000, clock_mono_ns());
     assert_status("503", "POST /api/v1/app-list", SERVE_SMALL_BODY);
     assert_status("503", "GET /api/v1/exec", 0);

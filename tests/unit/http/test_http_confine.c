@@ -85,7 +85,7 @@ static int confined(int (*attempt)(void)) {
     return WEXITSTATUS(status);
 }
 
-static void test_the_worker_reaches_the_api_alone(void **state) {
+static void test_the_worker_reaches_the_api_alone(void **) {
     static const struct {
         int (*attempt)(void);
         int expected;
@@ -96,7 +96,6 @@ static void test_the_worker_reaches_the_api_alone(void **state) {
     };
     char dir[] = "/tmp/orlop-http-XXXXXX";
     struct sockaddr_un *all[] = {&api, &other, &nameless};
-    (void) state;
     assert_non_null(mkdtemp(dir));
     snprintf(api.sun_path, sizeof api.sun_path, "%s/api", dir);
     snprintf(other.sun_path, sizeof other.sun_path, "%s/other", dir);

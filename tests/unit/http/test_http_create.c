@@ -68,9 +68,8 @@ static const char plain[] =
     "\"NetworkingConfig\":{\"EndpointsConfig\":{\"default\":{\"IPAMConfig\":null,\"Links\":null}}}"
     "}";
 
-static void test_what_every_client_sends_is_a_service(void **state) {
+static void test_what_every_client_sends_is_a_service(void **) {
     struct made m;
-    (void) state;
     make_text(&m, plain);
     assert_string_equal(m.err.text, "");
     assert_int_equal(m.result, 0);
@@ -124,9 +123,8 @@ static const char full[] =
     "{\"Type\":\"bind\",\"Source\":\"/b\",\"Target\":\"/b\",\"ReadOnly\":true}],"
     "\"PortBindings\":{\"80/tcp\":[{\"HostIp\":\"127.0.0.1\",\"HostPort\":\"8080\"}]}}}";
 
-static void test_an_empty_entrypoint_is_not_the_images(void **state) {
+static void test_an_empty_entrypoint_is_not_the_images(void **) {
     struct made none, empty;
-    (void) state;
     make_text(&none, "{\"Image\":\"busybox\",\"Entrypoint\":[]}");
     make_text(&empty, "{\"Image\":\"busybox\",\"Entrypoint\":[\"\"]}");
     assert_string_equal(none.err.text, "");
@@ -137,9 +135,8 @@ static void test_an_empty_entrypoint_is_not_the_images(void **state) {
     unmake(&empty);
 }
 
-static void test_labels_of_a_volume_are_text(void **state) {
+static void test_labels_of_a_volume_are_text(void **) {
     struct made m;
-    (void) state;
     make_text(
         &m,
         "{\"Image\":\"busybox\",\"HostConfig\":{\"Mounts\":[{\"Type\":\"volume\",\"Source\":\"v\","
@@ -169,9 +166,8 @@ static json_t *body_of(json_t *container) {
     return body;
 }
 
-static void test_a_container_can_be_made_again_from_its_inspection(void **state) {
+static void test_a_container_can_be_made_again_from_its_inspection(void **) {
     struct made first, second;
-    (void) state;
     make_text(&first, full);
     assert_string_equal(first.err.text, "");
     json_t *shown = inspect(&first), *body = body_of(shown);
@@ -201,7 +197,7 @@ static const json_t *member(const json_t *j, const char *path) {
     return j;
 }
 
-static void test_inspection_gives_back_what_was_sent(void **state) {
+static void test_inspection_gives_back_what_was_sent(void **) {
     static const char *const same[] = {"Image",
                                        "Hostname",
                                        "Domainname",
@@ -260,7 +256,6 @@ static void test_inspection_gives_back_what_was_sent(void **state) {
                                        "HostConfig Mounts 1 Source",
                                        "HostConfig PortBindings"};
     struct made m;
-    (void) state;
     make_text(&m, full);
     json_t *sent = json_loads(full, 0, NULL), *shown = inspect(&m), *body = body_of(shown);
     for (size_t i = 0; i < array_len(same); i++) {
@@ -274,7 +269,7 @@ static void test_inspection_gives_back_what_was_sent(void **state) {
     unmake(&m);
 }
 
-static void test_what_has_no_place_is_refused_by_its_name(void **state) {
+static void test_what_has_no_place_is_refused_by_its_name(void **) {
     static const struct {
         const char *body, *name;
     } cases[] = {
@@ -295,7 +290,6 @@ static void test_what_has_no_place_is_refused_by_its_name(void **state) {
          "{\"LinkLocalIPs\":[\"fe80::9\"]}}}}}",
          "NetworkingConfig.EndpointsConfig.n.IPAMConfig.LinkLocalIPs"},
     };
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         struct made m;
         make_text(&m, cases[i].body);
@@ -313,7 +307,7 @@ static void make_quoted(struct made *m, const char *members) {
     make_text(m, text);
 }
 
-static void test_a_wrong_type_is_refused_wherever_it_is(void **state) {
+static void test_a_wrong_type_is_refused_wherever_it_is(void **) {
     static const char *const cases[][2] = {
         {"'HostConfig':{'Binds':'/a:/b'}", "HostConfig.Binds must be a list of strings"},
         {"'HostConfig':{'Binds':[1]}", "HostConfig.Binds[0] must be a string"},
@@ -332,7 +326,6 @@ static void test_a_wrong_type_is_refused_wherever_it_is(void **state) {
         {"'Healthcheck':{'Interval':'1s'}", "Healthcheck.Interval must be a non-negative integer"},
         {"'image':'b'", "image is given twice"},
     };
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         struct made m;
         make_quoted(&m, cases[i][0]);
@@ -342,9 +335,8 @@ static void test_a_wrong_type_is_refused_wherever_it_is(void **state) {
     }
 }
 
-static void test_names_are_read_whatever_their_case(void **state) {
+static void test_names_are_read_whatever_their_case(void **) {
     struct made m;
-    (void) state;
     make_quoted(&m, "'hostconfig':{'NanoCPUs':1000000000,'Binds':''}");
     assert_string_equal(m.err.text, "");
     assert_int_equal(m.app->services[0]->resources->cpu_limit_millis, 1000);
@@ -369,10 +361,9 @@ static void header(char *block, char type, const char *mode, const char *size) {
     snprintf(block + 148, 8, "%06o", sum & 0777777);
 }
 
-static void test_a_path_is_what_its_tar_begins_with(void **state) {
+static void test_a_path_is_what_its_tar_begins_with(void **) {
     static char tar[3 * 512], nothing[512];
     struct docker_tar_entry m;
-    (void) state;
     header(tar, 'x', "644", "00000000012"); /* says more of what follows */
     header(tar + 1024, '2', "0001777", "00000000000");
     for (size_t n = 0; n < sizeof tar; n++)
@@ -390,7 +381,7 @@ static void test_a_path_is_what_its_tar_begins_with(void **state) {
 
 /* --- many -------------------------------------------------------------------------------------- */
 
-static void test_the_network_of_an_address_is_found_among_many(void **state) {
+static void test_the_network_of_an_address_is_found_among_many(void **) {
     static const char *const subnets[] = {"10.0.4.0/22", "", "10.0.0.0/24", "10.1.0.0/16"};
     static const struct {
         uint32_t address;
@@ -403,7 +394,6 @@ static void test_the_network_of_an_address_is_found_among_many(void **state) {
     Orlop__NetworkListAnswer a = ORLOP__NETWORK_LIST_ANSWER__INIT;
     Orlop__VolumeListAnswer none = ORLOP__VOLUME_LIST_ANSWER__INIT;
     struct docker_index x;
-    (void) state;
     for (size_t i = 0; i < array_len(subnets); i++) {
         orlop__network_info__init(&networks[i]);
         networks[i].subnet = (char *) (uintptr_t) subnets[i];

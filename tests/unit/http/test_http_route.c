@@ -12,7 +12,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 
-static void test_path_version_is_optional_and_checked(void **state) {
+static void test_path_version_is_optional_and_checked(void **) {
     static const struct {
         const char *path, *rest, *refused;
     } cases[] = {
@@ -30,7 +30,6 @@ static void test_path_version_is_optional_and_checked(void **state) {
         {"/v1.45x/info", "/v1.45x/info", NULL},
         {"", "", NULL},
     };
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         struct err err = {0};
         const char *rest = endpoint_strip_api_version(cases[i].path, &err);
@@ -45,7 +44,7 @@ static void test_path_version_is_optional_and_checked(void **state) {
     }
 }
 
-static void test_pattern_takes_names_with_slashes(void **state) {
+static void test_pattern_takes_names_with_slashes(void **) {
     static const struct {
         const char *pattern, *path, *name; /* NULL: it does not fit */
     } cases[] = {
@@ -60,7 +59,6 @@ static void test_pattern_takes_names_with_slashes(void **state) {
         {"/info", "/info/", NULL},
     };
     char name[ENDPOINT_NAME_MAX], longest[ENDPOINT_NAME_MAX + 16] = "/networks/";
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         name[0] = 0;
         assert_int_equal(endpoint_matches(cases[i].pattern, cases[i].path, name),
@@ -73,12 +71,11 @@ static void test_pattern_takes_names_with_slashes(void **state) {
     assert_false(endpoint_matches("/networks/*", longest, name));
 }
 
-static void test_filters_of_old_and_new_clients(void **state) {
+static void test_filters_of_old_and_new_clients(void **) {
     static const char *const texts[] = {
         "{\"label\":[\"a=b\",\"c\"],\"name\":[\"^web$\"]}",
         "{\"label\":{\"a=b\":true,\"c\":true,\"d\":false},\"name\":{\"^web$\":true}}"};
     json_t *labels = json_pack("{s:s, s:s}", "a", "b", "c", ""), *none = json_object();
-    (void) state;
     for (size_t i = 0; i < array_len(texts); i++) {
         json_t *f = endpoint_parse_filters(texts[i], ",label,name,", NULL);
         assert_non_null(f);
@@ -93,7 +90,7 @@ static void test_filters_of_old_and_new_clients(void **state) {
     json_decref(none);
 }
 
-static void test_filters_that_are_refused(void **state) {
+static void test_filters_that_are_refused(void **) {
     static const struct {
         const char *text, *why;
     } cases[] = {
@@ -111,7 +108,6 @@ static void test_filters_that_are_refused(void **state) {
         {"[]", "invalid filters: expected an object"},
         {"{", "invalid filters: "},
     };
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         struct err err = {0};
         assert_null(endpoint_parse_filters(cases[i].text, ",label,name,", &err));
@@ -120,7 +116,7 @@ static void test_filters_that_are_refused(void **state) {
     }
 }
 
-static void test_images_by_name(void **state) {
+static void test_images_by_name(void **) {
     static const struct {
         const char *image, *asked;
         bool allowed;
@@ -134,7 +130,6 @@ static void test_images_by_name(void **state) {
         {"127.0.0.1:5000/shop/web", "127.0.0.1:5000/shop/web:latest", true},
         {"shop/web@sha256:00", "shop/web", true},
     };
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         json_t *f = json_pack("{s:[s]}", "ancestor", cases[i].asked);
         assert_int_equal(endpoint_filter_matches_image(f, "ancestor", cases[i].image),
@@ -145,8 +140,7 @@ static void test_images_by_name(void **state) {
     }
 }
 
-static void test_flags(void **state) {
-    (void) state;
+static void test_flags(void **) {
     assert_true(endpoint_parse_bool(NULL, true));
     assert_false(endpoint_parse_bool(NULL, false));
     assert_true(endpoint_parse_bool("1", false));
@@ -156,10 +150,9 @@ static void test_flags(void **state) {
     assert_false(endpoint_parse_bool("", true));
 }
 
-static void test_json_is_written_as_jansson_does(void **state) {
+static void test_json_is_written_as_jansson_does(void **) {
     char all[3000];
     struct buf ours;
-    (void) state;
     for (size_t i = 0; i < sizeof all; i++) all[i] = (char) (i < 128 ? i : 'x');
     json_t *j = json_pack("{s:s#, s:[i,f,b,n,{},[]], s:{s:s}}", "a\"\n", all, (int) sizeof all, "",
                           -7, 0.5, 1, "\xc3\xa4", "/", "");

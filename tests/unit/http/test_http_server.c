@@ -35,14 +35,12 @@ static struct {
     bool input_over, one_at_a_time;
 } w;
 
-static void on_gone(void *ctx) {
-    (void) ctx;
+static void on_gone(void *) {
     w.gone++;
     w.held = NULL;
 }
 
-static bool on_input(void *ctx, const char *data, size_t n) {
-    (void) ctx;
+static bool on_input(void *, const char *data, size_t n) {
     buf_add(&w.input, data, n);
     w.input_over = !n;
     return !w.one_at_a_time;
@@ -53,9 +51,8 @@ static bool streams(const struct http_request *r) {
 }
 
 /* A piece at a time; its end is answered. */
-static bool on_piece(void *ctx, const char *data, size_t n) {
+static bool on_piece(void *, const char *, size_t n) {
     struct buf b;
-    (void) ctx, (void) data;
     w.taken += n;
     if (n) return false;
     buf_init(&b, PIECE);
@@ -64,10 +61,9 @@ static bool on_piece(void *ctx, const char *data, size_t n) {
     return true;
 }
 
-static void on_request(void *ctx, struct http_request *r) {
+static void on_request(void *, struct http_request *r) {
     const char *path = http_path(r), *x = http_query(r, "x");
     struct buf b;
-    (void) ctx;
     w.came++;
     http_set_cleanup_callback(r, on_gone, NULL);
     if (str_eq(path, "/slow")) w.slow_until_ms = clock_mono_ms() + SLOW_MS;
@@ -102,11 +98,10 @@ static void on_request(void *ctx, struct http_request *r) {
     http_respond(r, 200, "text/plain", &b);
 }
 
-static int setup(void **state) {
+static int setup(void **) {
     static const char *const headers[][2] = {{"Api-Version", "1.45"}, {NULL, NULL}};
     static const struct http_ops ops = {
         .request = on_request, .streams = streams, .headers = headers};
-    (void) state;
     snprintf(w.dir, sizeof w.dir, "/tmp/orlop-http-XXXXXX");
     assert_non_null(mkdtemp(w.dir));
     w.at.sun_family = AF_UNIX;
@@ -118,8 +113,7 @@ static int setup(void **state) {
     return http_server_new(&w.loop, fd, &ops, NULL, &w.server, NULL);
 }
 
-static int teardown(void **state) {
-    (void) state;
+static int teardown(void **) {
     (void) unlink(w.at.sun_path);
     return rmdir(w.dir);
 }
@@ -174,8 +168,7 @@ static const char *ask(const char *request, const char *until) {
 
 #define assert_has(text, part) assert_non_null(strstr(text, part))
 
-static void test_requests_of_all_kinds(void **state) {
-    (void) state;
+static void test_requests_of_all_kinds(void **) {
     const char *old =
         ask("GET /a%2Fb?x=%7B1%7D HTTP/1.0\r\n\r\n", NULL); /* without a host; it closes */
     assert_has(old, " 200 OK\r\n");
@@ -193,8 +186,7 @@ static void test_requests_of_all_kinds(void **state) {
     assert_has(ask("nonsense\r\n\r\n", NULL), "");
 }
 
-static void test_an_answer_may_come_later_and_in_pieces(void **state) {
-    (void) state;
+static void test_an_answer_may_come_later_and_in_pieces(void **) {
     auto_fd int a = client();
     say(a, "GET /stream HTTP/1.1\r\nHost: d\r\n\r\n", 33);
     assert_has(hear(a, "\r\n\r\n"), "chunked");
@@ -207,10 +199,9 @@ static void test_an_answer_may_come_later_and_in_pieces(void **state) {
     assert_has(hear(a, "body="), "GET /next");
 }
 
-static void test_a_client_that_leaves_is_noticed(void **state) {
+static void test_a_client_that_leaves_is_noticed(void **) {
     static const char *const paths[] = {"GET /hold HTTP/1.1\r\nHost: d\r\n\r\n",
                                         "GET /stream HTTP/1.1\r\nHost: d\r\n\r\n"};
-    (void) state;
     for (size_t i = 0; i < array_len(paths); i++) {
         int64_t deadline = clock_mono_ms() + DEADLINE_MS;
         int a = client();
@@ -222,9 +213,8 @@ static void test_a_client_that_leaves_is_noticed(void **state) {
     }
 }
 
-static void test_what_has_no_end_is_ended(void **state) {
+static void test_what_has_no_end_is_ended(void **) {
     static char much[PIECE];
-    (void) state;
     memset(much, 'x', sizeof much);
     assert_has(ask("POST /a HTTP/1.1\r\nHost: d\r\nContent-Length: 99999999999\r\n\r\n", "}"),
                " 413 ");
@@ -243,12 +233,11 @@ static void test_what_has_no_end_is_ended(void **state) {
 }
 
 /* Larger than a body that is kept may be; the server reads no more than is taken. */
-static void test_a_body_may_come_piece_by_piece(void **state) {
+static void test_a_body_may_come_piece_by_piece(void **) {
     static char much[PIECE];
     size_t left = 2 * HTTP_BODY_MAX;
     int64_t deadline = clock_mono_ms() + DEADLINE_MS;
     char head[128];
-    (void) state;
     auto_fd int fd = client();
     snprintf(head, sizeof head, "PUT /take HTTP/1.1\r\nHost: d\r\nContent-Length: %zu\r\n\r\n",
              left);
@@ -271,12 +260,11 @@ static void test_a_body_may_come_piece_by_piece(void **state) {
 }
 
 /* Several chunks are read at once, and taken one by one; who is in the middle of a request goes on as well. */
-static void test_chunks_wait_for_their_turn(void **state) {
+static void test_chunks_wait_for_their_turn(void **) {
     static const char chunks[] =
         "PUT /take HTTP/1.1\r\nHost: d\r\nTransfer-Encoding: chunked\r\n\r\n"
         "2\r\nhi\r\n3\r\nyou\r\n2\r\nhi\r\n0\r\n\r\n";
     int64_t deadline = clock_mono_ms() + DEADLINE_MS;
-    (void) state;
     auto_fd int other = client(), fd = client();
     say(other, "GET /other HTTP/1.1\r\n", 21);
     w.taken = 0;
@@ -295,11 +283,10 @@ static void test_chunks_wait_for_their_turn(void **state) {
 }
 
 /* Answers of the scheduler, and the clock, need turns of the loop. */
-static void test_who_keeps_asking_leaves_the_loop_its_turns(void **state) {
+static void test_who_keeps_asking_leaves_the_loop_its_turns(void **) {
     enum { REQUESTS = 32 };
     static const char one[] = "GET /a HTTP/1.1\r\nHost: d\r\n\r\n";
     int64_t deadline = clock_mono_ms() + DEADLINE_MS;
-    (void) state;
     auto_fd int fd = client();
     for (size_t i = 0; i < REQUESTS; i++)
         assert_int_equal(send(fd, one, sizeof one - 1, 0), sizeof one - 1);
@@ -313,11 +300,10 @@ static void test_who_keeps_asking_leaves_the_loop_its_turns(void **state) {
 }
 
 /* The bus reads only so much in one turn. */
-static void test_a_long_turn_is_followed_by_many_for_others(void **state) {
+static void test_a_long_turn_is_followed_by_many_for_others(void **) {
     static const char slow[] = "GET /slow HTTP/1.0\r\n\r\n", next[] = "GET /a HTTP/1.0\r\n\r\n";
     int64_t deadline = clock_mono_ms() + DEADLINE_MS;
     unsigned turns = 0;
-    (void) state;
     auto_fd int first = client(), second = client();
     assert_int_equal(send(first, slow, sizeof slow - 1, 0), sizeof slow - 1);
     for (w.came = 0; !w.came;) turn(deadline);
@@ -329,11 +315,10 @@ static void test_a_long_turn_is_followed_by_many_for_others(void **state) {
 }
 
 /* Two do not read; more than HTTP_QUEUE_BYTES never waits, and others are served. */
-static void test_who_never_reads_is_cut_off(void **state) {
+static void test_who_never_reads_is_cut_off(void **) {
     static char much[PIECE];
     struct http_request *r[2];
     int fds[2];
-    (void) state;
     for (size_t i = 0; i < 2; i++) {
         int64_t deadline = clock_mono_ms() + DEADLINE_MS;
         fds[i] = client();
@@ -369,14 +354,13 @@ static struct http_request *stream(const char *group, int *ret_fd) {
 }
 
 /* From here on clients come to a server for strangers. */
-static void test_many_small_ones_have_no_large_one_cut_off(void **state) {
+static void test_many_small_ones_have_no_large_one_cut_off(void **) {
     enum { VIEWERS = 15, EACH = HTTP_QUEUE_BYTES / (VIEWERS + 1) };
     static const char *const headers[][2] = {{NULL, NULL}};
     static const struct http_ops ops = {
         .request = on_request, .headers = headers, .strangers = true};
     static char much[2 * EACH];
     int fds[VIEWERS + 1];
-    (void) state;
     int listener = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     assert_int_equal(unlink(w.at.sun_path), 0);
     assert_int_equal(bind(listener, (struct sockaddr *) &w.at, sizeof w.at), 0);
@@ -393,14 +377,13 @@ static void test_many_small_ones_have_no_large_one_cut_off(void **state) {
 }
 
 /* A stranger may be loading the page, or logging in. */
-static void test_strangers_admins_and_groups_have_room_of_their_own(void **state) {
+static void test_strangers_admins_and_groups_have_room_of_their_own(void **) {
     enum { MOST = HTTP_QUEUE_BYTES / 4 * 3 };
     static const char *const groups[] = {"acme", NULL, "admin"};
     static char much[MOST];
     int64_t deadline = clock_mono_ms() + DEADLINE_MS;
     struct http_request *r[2 * array_len(groups)];
     int fds[array_len(r)];
-    (void) state;
     while (http_server_connections(w.server)) turn(deadline);
     for (size_t i = 0; i < array_len(r); i++) r[i] = stream(groups[i % array_len(groups)], &fds[i]);
     for (size_t i = 0; i < array_len(groups); i++) http_write(r[i], much, MOST);
@@ -432,11 +415,10 @@ static bool is_open(int fd) {
     return recv(fd, (char[1]){0}, 1, MSG_PEEK) < 0 && errno == EAGAIN;
 }
 
-static void test_the_group_that_keeps_most_makes_room(void **state) {
+static void test_the_group_that_keeps_most_makes_room(void **) {
     enum { VIEWERS = HTTP_KEPT_BYTES / HTTP_BODY_MAX, BODY = HTTP_BODY_MAX - 1 };
     int fds[VIEWERS];
     unsigned open = 0;
-    (void) state;
     auto_fd int admin = hold("admin", HTTP_BODY_MAX), tenant = hold("acme", HTTP_BODY_MAX);
     for (size_t i = 0; i < VIEWERS; i++) fds[i] = hold("viewers", BODY);
     for (size_t i = 0; i < VIEWERS; i++) open += is_open(fds[i]);
@@ -445,10 +427,9 @@ static void test_the_group_that_keeps_most_makes_room(void **state) {
     assert_in_range(open, VIEWERS / 2, VIEWERS - 1);
 }
 
-static void test_who_has_made_room_is_not_vouched_for(void **state) {
+static void test_who_has_made_room_is_not_vouched_for(void **) {
     int fds[HTTP_UNAUTH_MAX];
     int64_t deadline = clock_mono_ms() + DEADLINE_MS;
-    (void) state;
     while (http_server_connections(w.server)) turn(deadline);
     auto_fd int oldest = hold(NULL, 0);
     for (size_t i = 0; i < array_len(fds) || w.held; i++) {
@@ -464,11 +445,10 @@ static void wait_for_input(const char *text) {
     while (!str_eq(buf_str(&w.input), text)) turn(deadline);
 }
 
-static void test_an_upgraded_connection_closes_by_half(void **state) {
+static void test_an_upgraded_connection_closes_by_half(void **) {
     static const char ask_for_it[] = "POST /plain HTTP/1.1\r\nHost: d\r\nConnection: Upgrade\r\n"
                                      "Upgrade: tcp\r\nContent-Length: 0\r\n\r\nearly";
     int64_t deadline = clock_mono_ms() + DEADLINE_MS;
-    (void) state;
     buf_init(&w.input, PIECE);
     w.one_at_a_time = true;
     auto_fd int fd = client();

@@ -80,9 +80,8 @@ static const char full[] =
     "'BindOptions':{'Propagation':'rslave'}},"
     "{'Type':'tmpfs','Source':'','Target':'/t','TmpfsOptions':{'SizeBytes':4096,'Mode':448}}]}}}";
 
-static void test_what_was_sent_is_shown(void **state) {
+static void test_what_was_sent_is_shown(void **) {
     struct made m;
-    (void) state;
     make(&m, parse(full));
     assert_string_equal(m.err.text, "");
     json_t *sent = parse(full), *shown = swarm_render_spec(m.app, m.app->services[0]);
@@ -95,13 +94,12 @@ static void test_what_was_sent_is_shown(void **state) {
 }
 
 /* Else `docker service scale`, which sends back what it has read, would replace the tasks. */
-static void test_what_is_shown_makes_the_same_app(void **state) {
+static void test_what_is_shown_makes_the_same_app(void **) {
     static const char *const cases[] = {
         full, "{'Name':'a','TaskTemplate':{'ContainerSpec':{'Image':'b'}}}",
         "{'Name':'A.b','Mode':{'globalJob':{}},'Networks':[{'Target':'host'}],"
         "'TaskTemplate':{'ContainerSpec':{'Image':'b','Command':[''],'Hosts':['10.0.0.2 a  b'],"
         "'Healthcheck':{'Test':['NONE']},'Mounts':[{'Type':'volume','Target':'/a'}]}}}"};
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         struct made first, second;
         size_t n, k;
@@ -117,7 +115,7 @@ static void test_what_is_shown_makes_the_same_app(void **state) {
     }
 }
 
-static void test_what_has_no_place_is_refused_by_its_name(void **state) {
+static void test_what_has_no_place_is_refused_by_its_name(void **) {
     static const char *const cases[][3] = {
         {"'Mode':{'Global':{},'Replicated':{}},", "", "Mode: "},
         {"'Mode':{'Replicated':{'Replicas':-1}},", "", "Mode.Replicated.Replicas must be"},
@@ -132,7 +130,6 @@ static void test_what_has_no_place_is_refused_by_its_name(void **state) {
          "TaskTemplate.ContainerSpec.Privileges.CredentialSpec is not supported"},
         {"", ",'Secrets':[{'SecretID':'s'}]", "TaskTemplate.ContainerSpec.Secrets[0] needs"},
     };
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         struct made m;
         auto_free char *text =

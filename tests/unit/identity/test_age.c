@@ -98,12 +98,11 @@ static struct buf decode(const char *text) {
     return b;
 }
 
-static void test_age_opens_what_age_wrote(void **state) {
+static void test_age_opens_what_age_wrote(void **) {
     static const uint8_t plain[] = "as age wrote it";
     struct age_keys by_key = reader(), by_word = {.passphrase = "correct horse"},
                     wrong = {.passphrase = "correct house"};
     struct buf k = decode(for_key), p = decode(for_passphrase);
-    (void) state;
     assert_int_equal(age_detect_encryption((uint8_t *) k.data, k.len), AGE_KEY);
     assert_int_equal(age_detect_encryption((uint8_t *) p.data, p.len), AGE_PASSPHRASE);
     assert_int_equal(age_detect_encryption((const uint8_t *) "orlop backup 1", 14), AGE_OPEN);
@@ -115,11 +114,10 @@ static void test_age_opens_what_age_wrote(void **state) {
     buf_fini(&p);
 }
 
-static void test_age_opens_its_own_of_any_length(void **state) {
+static void test_age_opens_its_own_of_any_length(void **) {
     static const size_t lengths[] = {0, 1, PART - 1, PART, PART + 1, 3 * PART};
     static uint8_t data[3 * PART];
     struct age_keys to = {0}, by = reader();
-    (void) state;
     for (size_t i = 0; i < sizeof data; i++) data[i] = (uint8_t) (i * 31 + i / PART);
     assert_int_equal(age_add_public_key(&to, public_key, NULL), 0);
     for (size_t i = 0; i < array_len(lengths); i++) {
@@ -129,21 +127,19 @@ static void test_age_opens_its_own_of_any_length(void **state) {
     }
 }
 
-static void test_age_passphrase_opens_and_no_other(void **state) {
+static void test_age_passphrase_opens_and_no_other(void **) {
     static const uint8_t data[] = "secret";
     struct age_keys w = {.passphrase = "one"}, other = {.passphrase = "two"};
     struct buf file = write_file(&w, data, sizeof data);
-    (void) state;
     assert_int_equal(read_file(&file, &w, data, sizeof data), 0);
     assert_int_equal(read_file(&file, &other, data, 0), -EACCES);
     buf_fini(&file);
 }
 
 /* Each byte of the head and of the first ones behind it, the ends of parts, and parts that are gone. */
-static void test_age_takes_nothing_that_was_changed(void **state) {
+static void test_age_takes_nothing_that_was_changed(void **) {
     static uint8_t data[2 * PART + 5];
     struct age_keys to = {0}, by = reader();
-    (void) state;
     assert_int_equal(age_add_public_key(&to, public_key, NULL), 0);
     struct buf file = write_file(&to, data, sizeof data);
     size_t head = file.len - sizeof data - 3 * 16;
@@ -164,11 +160,10 @@ static void test_age_takes_nothing_that_was_changed(void **state) {
     buf_fini(&file);
 }
 
-static void test_age_keys_are_checked(void **state) {
+static void test_age_keys_are_checked(void **) {
     struct age_keys w = {0};
     struct err err = {0};
     char text[sizeof public_key];
-    (void) state;
     memcpy(text, public_key, sizeof text);
     text[20] = text[20] == 'q' ? 'p' : 'q';
     assert_int_equal(age_add_public_key(&w, text, &err), -EINVAL);
@@ -180,7 +175,7 @@ static void test_age_keys_are_checked(void **state) {
 }
 
 /* Else each of some hundred would take its seconds, and its GiB. */
-static void test_age_takes_a_passphrase_alone(void **state) {
+static void test_age_takes_a_passphrase_alone(void **) {
 #define SEALED "\n+iHf9+G/ItXWaUH2gmF33XhlYlSEnAeHYputxgWCPkI\n"
     static const char word[] = "-> scrypt UDY7Znb/xb8VXNQNuGTkcg 1" SEALED,
                       other[] = "-> other" SEALED;
@@ -192,7 +187,6 @@ static void test_age_takes_a_passphrase_alone(void **state) {
                  {word, other, -EBADMSG},
                  {other, word, -EBADMSG}};
     struct age_keys w = {.passphrase = "one"};
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         struct buf file;
         buf_init(&file, 512);

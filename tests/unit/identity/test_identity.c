@@ -24,19 +24,16 @@
 
 static char dir[64];
 
-static int setup(void **state) {
-    (void) state;
+static int setup(void **) {
     snprintf(dir, sizeof dir, "%s/orlop-identity-XXXXXX", P_tmpdir);
     return mkdtemp(dir) ? 0 : -1;
 }
 
-static int teardown(void **state) {
-    (void) state;
+static int teardown(void **) {
     return fd_remove_tree(AT_FDCWD, dir);
 }
 
-static void test_certificate_says_what_was_granted(void **state) {
-    (void) state;
+static void test_certificate_says_what_was_granted(void **) {
     struct authority ca;
     authority_init(&ca);
     int64_t now = clock_unix_ms() / 1000;
@@ -62,8 +59,7 @@ static void test_certificate_says_what_was_granted(void **state) {
 }
 
 /* Of the request only the public key counts, and only from who has the private one. */
-static void test_request_is_proven(void **state) {
-    (void) state;
+static void test_request_is_proven(void **) {
     struct authority ca;
     authority_init(&ca);
     char *key;
@@ -82,8 +78,7 @@ static void test_request_is_proven(void **state) {
     authority_fini(&ca);
 }
 
-static void test_identity_is_kept_in_files(void **state) {
-    (void) state;
+static void test_identity_is_kept_in_files(void **) {
     struct authority ca;
     authority_init(&ca);
     char *key;
@@ -109,8 +104,7 @@ static void test_identity_is_kept_in_files(void **state) {
     authority_fini(&ca);
 }
 
-static void test_token_reads_as_written(void **state) {
-    (void) state;
+static void test_token_reads_as_written(void **) {
     struct token t = {.pin = {0xab, 1}}, back;
     char text[TOKEN_TEXT_MAX];
     assert_int_equal(token_generate_secret(&t, NULL), 0);
@@ -144,9 +138,8 @@ static uint8_t *sealed(struct seal *s, const char *text, size_t *ret_len) {
 
 /* One key after the other: what lies there stays readable, also after a start, and what comes later is not for who has
  * the first key alone. */
-static void test_sealed_bytes_outlive_their_key(void **state) {
+static void test_sealed_bytes_outlive_their_key(void **) {
     auto_free char *a = mem_printf("%s/a", dir), *b = mem_printf("%s/b", dir);
-    (void) state;
     struct seal *s, *old;
     size_t n, m, len;
     uint8_t first[SEAL_KEY_LEN], next[SEAL_KEY_LEN] = {7}, name[SEAL_NAME_LEN], *back;
@@ -179,12 +172,11 @@ static void test_sealed_bytes_outlive_their_key(void **state) {
 }
 
 /* A scheduler that was taken over gives the others keys: there is room for the one that shuts it out. */
-static void test_the_log_gets_a_new_key_however_many_it_has(void **state) {
+static void test_the_log_gets_a_new_key_however_many_it_has(void **) {
     auto_free char *a = mem_printf("%s/a", dir);
     uint8_t many[256][SEAL_KEY_LEN] = {0}, next[SEAL_KEY_LEN] = {0, 7}, name[SEAL_NAME_LEN];
     struct seal *s;
     size_t len;
-    (void) state;
     for (size_t i = 0; i < array_len(many); i++) many[i][0] = (uint8_t) i;
     assert_int_equal(seal_save_key(a, many[0], NULL), 0);
     assert_int_equal(seal_save_other_keys(a, (uint8_t *) many, sizeof many, NULL), 0);
@@ -199,8 +191,7 @@ static void test_the_log_gets_a_new_key_however_many_it_has(void **state) {
     seal_free(s);
 }
 
-static void test_sealed_bytes_open_with_the_same_key_only(void **state) {
-    (void) state;
+static void test_sealed_bytes_open_with_the_same_key_only(void **) {
     auto_free char *a = mem_printf("%s/a", dir), *b = mem_printf("%s/b", dir);
     struct seal *s, *other;
     struct err err = {0};
@@ -229,8 +220,7 @@ static void test_sealed_bytes_open_with_the_same_key_only(void **state) {
     seal_free(other);
 }
 
-static void test_plain_bytes_are_passed_over(void **state) {
-    (void) state;
+static void test_plain_bytes_are_passed_over(void **) {
     struct seal *s;
     uint8_t *back = (uint8_t *) dir;
     size_t n;
@@ -243,8 +233,7 @@ static void test_plain_bytes_are_passed_over(void **state) {
 }
 
 /* The node that it was has that key, and no two get in with one. */
-static void test_who_joins_anew_forgets_its_key_for_wireguard(void **state) {
-    (void) state;
+static void test_who_joins_anew_forgets_its_key_for_wireguard(void **) {
     struct paths p = {0};
     snprintf(p.state, sizeof p.state, "%s", dir);
     auto_free char *cluster = mem_printf("%s/cluster", dir),

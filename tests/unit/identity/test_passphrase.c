@@ -17,7 +17,7 @@
 #define BOM "\xef\xbb\xbf"
 #define BYTES(literal) literal, sizeof(literal) - 1
 
-static void test_saved_forms_give_the_same_passphrase(void **state) {
+static void test_saved_forms_give_the_same_passphrase(void **) {
     static const struct {
         const char *data;
         size_t len;
@@ -32,7 +32,6 @@ static void test_saved_forms_give_the_same_passphrase(void **state) {
         {BYTES("x \xc3\xbc\rmore"), true},
     };
     struct passphrase p;
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         passphrase_parse(cases[i].data, cases[i].len, &p);
         assert_null(p.defect);
@@ -41,11 +40,10 @@ static void test_saved_forms_give_the_same_passphrase(void **state) {
     }
 }
 
-static void test_a_replacement_character_is_valid_in_every_form(void **state) {
+static void test_a_replacement_character_is_valid_in_every_form(void **) {
     static const char *const files[] = {"\xef\xbf\xbd", "\n\xef\xbf\xbd", (BOM "\xef\xbf\xbd"),
                                         "\xff\xfe\xfd\xff"};
     struct passphrase p;
-    (void) state;
     for (size_t i = 0; i < array_len(files); i++) {
         passphrase_parse(files[i], strlen(files[i]), &p);
         assert_null(p.defect);
@@ -53,7 +51,7 @@ static void test_a_replacement_character_is_valid_in_every_form(void **state) {
     }
 }
 
-static void test_ambiguous_files_have_a_defect(void **state) {
+static void test_ambiguous_files_have_a_defect(void **) {
     static char long_line[PASSPHRASE_MAX];
     static const struct {
         const char *data;
@@ -73,7 +71,6 @@ static void test_ambiguous_files_have_a_defect(void **state) {
         {long_line, sizeof long_line, "is longer"},
     };
     struct passphrase p;
-    (void) state;
     memset(long_line, 'x', sizeof long_line);
     for (size_t i = 0; i < array_len(cases); i++) {
         passphrase_parse(cases[i].data, cases[i].len, &p);
@@ -103,16 +100,14 @@ static int round_trip(const char *key, const char *file, size_t len) {
     return r;
 }
 
-static void test_files_of_older_releases_open(void **state) {
-    (void) state;
+static void test_files_of_older_releases_open(void **) {
     assert_int_equal(round_trip(BOM "xy", BYTES("xy\n")), 0);
     assert_int_equal(round_trip(" ", BYTES("\xff\xfex\0y")), -EACCES); /* undecodable */
     assert_int_equal(round_trip(" gr\xfcn", BYTES(" gr\xfcn\nmore")), 0);
     assert_int_equal(round_trip("\xff\xfex", BYTES("\xff\xfex\0y\0")), PASSPHRASE_TRUNCATED);
 }
 
-static void test_a_guessable_key_does_not_pass_for_the_passphrase(void **state) {
-    (void) state;
+static void test_a_guessable_key_does_not_pass_for_the_passphrase(void **) {
     assert_int_equal(round_trip("\xff\xfex", BYTES("xy")), -EACCES);
 }
 

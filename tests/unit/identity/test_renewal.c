@@ -39,14 +39,13 @@ struct fixture {
 
 /* --- the scheduler --------------------------------------------------------------------------- */
 
-static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint32_t method,
+static void on_request(void *ctx, struct bus_conn *, struct bus_stream *s, uint32_t method,
                        const uint8_t *body, size_t len) {
     struct fixture *f = ctx;
     struct arena a;
     struct cert_info ca;
     Orlop__RenewAnswer m = ORLOP__RENEW_ANSWER__INIT;
     auto_free char *cert = NULL;
-    (void) c;
     arena_init(&a, 1 << 20);
     const Orlop__RenewRequest *q = arena_unpack(&a, &orlop__renew_request__descriptor, body, len);
     ensure(method == ORLOP__METHOD__RENEW && q && cert_inspect(f->signs->cert, &ca, NULL) == 0);
@@ -76,8 +75,7 @@ static void on_up(void *ctx, struct bus_conn *c) {
     renewal_on_connected(((struct fixture *) ctx)->renewal, c);
 }
 
-static void on_down(void *ctx, struct bus_conn *c, const struct err *why) {
-    (void) why;
+static void on_down(void *ctx, struct bus_conn *c, const struct err *) {
     renewal_on_disconnected(((struct fixture *) ctx)->renewal, c);
 }
 

@@ -20,10 +20,9 @@ static void tell_source(struct rig *r, char *node, uint32_t port) {
     ensure(bus_send_pb(r->play.asked, &m.base) == 0);
 }
 
-static void on_ready(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+static void on_ready(void *ctx, struct bus_stream *, const uint8_t *body, size_t len) {
     struct rig *r = ctx;
     struct arena a;
-    (void) s;
     arena_init(&a, 1024);
     const Orlop__ImageOffered *m = arena_unpack(&a, &orlop__image_offered__descriptor, body, len);
     tell_source(r, (char[]){"holder"}, m->port);
@@ -105,10 +104,9 @@ static void send_part_without_layer(struct rig *r, struct bus_stream *s) {
     bus_fail(s, ENETDOWN, "the cable is out");
 }
 
-static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint32_t method,
+static void on_request(void *ctx, struct bus_conn *, struct bus_stream *s, uint32_t method,
                        const uint8_t *body, size_t len) {
     struct rig *r = ctx;
-    (void) c;
     if (method == ORLOP__METHOD__IMAGE_FETCH && r->cuts) {
         static const struct bus_stream_ops none = {0};
         static const char part[4096] = "oci-layout";
@@ -130,21 +128,15 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint
         bus_fail(s, ENOSYS, "not ours");
 }
 
-static void on_server(void *ctx, struct bus_conn *c) {
-    (void) ctx;
-    (void) c;
+static void on_server(void *, struct bus_conn *) {
 }
 
-static void on_up(void *ctx, struct bus_conn *c) {
+static void on_up(void *ctx, struct bus_conn *) {
     struct rig *r = ctx;
-    (void) c;
     r->up = true;
 }
 
-static void on_down(void *ctx, struct bus_conn *c, const struct err *why) {
-    (void) ctx;
-    (void) c;
-    (void) why;
+static void on_down(void *, struct bus_conn *, const struct err *) {
 }
 
 const struct bus_conn_ops server_ops = {.up = on_server, .down = on_down, .request = on_request};
@@ -160,25 +152,21 @@ static void pump(struct call *q) {
     if (q->s && !q->keep_open) bus_end(q->s);
 }
 
-static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+static void on_data(void *ctx, struct bus_stream *, const uint8_t *body, size_t len) {
     struct call *q = ctx;
-    (void) s;
     buf_add(&q->answer, body, len);
 }
 
-static void on_end(void *ctx, struct bus_stream *s) {
-    (void) ctx;
+static void on_end(void *, struct bus_stream *s) {
     bus_end(s);
 }
 
-static void on_writable(void *ctx, struct bus_stream *s) {
-    (void) s;
+static void on_writable(void *ctx, struct bus_stream *) {
     pump(ctx);
 }
 
-static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+static void on_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct call *q = ctx;
-    (void) s;
     q->s = NULL;
     q->err = *err;
     q->closed = true;

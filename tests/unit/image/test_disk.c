@@ -132,8 +132,7 @@ static size_t same_folder(int a, int b) {
     return n;
 }
 
-static void test_kernel_reads_what_was_there(void **state) {
-    (void) state;
+static void test_kernel_reads_what_was_there(void **) {
     if (geteuid() != 0) skip();
     assert_non_null(mkdtemp(dir));
     auto_fd int top = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);

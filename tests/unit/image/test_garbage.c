@@ -18,24 +18,21 @@
     assert_int_equal(image__classify_garbage(&(struct garbage_image){__VA_ARGS__}, NOW),           \
                      IMAGE_GARBAGE_##class)
 
-static void test_what_is_needed_or_was_tagged_stays(void **state) {
-    (void) state;
+static void test_what_is_needed_or_was_tagged_stays(void **) {
     expect_class(NONE, .used = true, .superseded = true);
     expect_class(NONE, .has_own_tag = true, .superseded = true);
     expect_class(NONE, .held = true);
     expect_class(NONE, .has_built_tag = true);
 }
 
-static void test_classes_of_garbage(void **state) {
-    (void) state;
+static void test_classes_of_garbage(void **) {
     expect_class(UNUSED, .last_use_ms = NOW - HOUR);
     expect_class(EXPIRED, .superseded = true);
     expect_class(EXPIRED, .superseded = true, .has_built_tag = true);
     expect_class(OLD_RELEASE, .superseded = true, .held = true);
 }
 
-static void test_an_image_that_may_be_deployed_soon_stays_for_an_hour(void **state) {
-    (void) state;
+static void test_an_image_that_may_be_deployed_soon_stays_for_an_hour(void **) {
     expect_class(NONE, .last_use_ms = NOW - HOUR + 1);
     expect_class(NONE, .last_use_ms = NOW + HOUR); /* the clock was set back */
     expect_class(NONE, .superseded = true, .requested_ms = NOW - 1, .superseded_ms = NOW - 2);
@@ -44,8 +41,7 @@ static void test_an_image_that_may_be_deployed_soon_stays_for_an_hour(void **sta
     expect_class(EXPIRED, .superseded = true, .last_use_ms = NOW, .superseded_ms = NOW - 1);
 }
 
-static void test_excess_is_what_is_above_the_watermark(void **state) {
-    (void) state;
+static void test_excess_is_what_is_above_the_watermark(void **) {
     assert_int_equal(image__bytes_above_disk_limit(100 * GIB, 50 * GIB), 0);
     assert_int_equal(image__bytes_above_disk_limit(100 * GIB, 15 * GIB), 0);
     assert_int_equal(image__bytes_above_disk_limit(100 * GIB, 5 * GIB), 10 * GIB);

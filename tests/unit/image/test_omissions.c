@@ -36,9 +36,8 @@ static void check_offset(const struct omissions *o, unsigned members, uint64_t o
     assert_int_equal(omissions_offset_after(o, sent_before), next);
 }
 
-static void offsets_and_counts_agree_with_the_model(void **state) {
+static void offsets_and_counts_agree_with_the_model(void **) {
     struct omissions o;
-    (void) state;
     for (unsigned members = 0; members < 1U << MEMBERS; members++) {
         omit(members, &o);
         for (uint64_t offset = 0, sent = 0; offset <= ARCHIVE_BYTES; offset++) {
@@ -48,9 +47,8 @@ static void offsets_and_counts_agree_with_the_model(void **state) {
     }
 }
 
-static void inclusion_is_that_of_sets(void **state) {
+static void inclusion_is_that_of_sets(void **) {
     struct omissions a, b;
-    (void) state;
     for (unsigned x = 0; x < 1U << MEMBERS; x++)
         for (unsigned y = 0; y < 1U << MEMBERS; y++) {
             omit(x, &a);
@@ -59,9 +57,8 @@ static void inclusion_is_that_of_sets(void **state) {
         }
 }
 
-static void invalid_ranges_are_refused(void **state) {
+static void invalid_ranges_are_refused(void **) {
     struct omissions o = {0};
-    (void) state;
     assert_int_equal(omissions_add(&o, 10, 10), 0);
     assert_int_equal(omissions_add(&o, 19, 1), -EBADMSG);
     assert_int_equal(omissions_add(&o, 20, 0), -EBADMSG);

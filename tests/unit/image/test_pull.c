@@ -57,11 +57,10 @@ static void rig_end(struct rig *r) {
 }
 
 /* Another pull brought the layer, for longer than orlop-fetch may be silent, and was broken off. */
-static void test_silence_counts_from_the_first_order(void **state) {
+static void test_silence_counts_from_the_first_order(void **) {
     struct rig r;
     struct err err = {0};
     int other;
-    (void) state;
     rig_start(&r);
     r.pull.heard_ms = clock_mono_ms() - 2 * (int64_t) FETCH_SILENT_MS;
     assert_int_equal(image__partial_acquire(
@@ -78,11 +77,10 @@ static void test_silence_counts_from_the_first_order(void **state) {
 }
 
 /* Another pull has the same layer from elsewhere, and may have it for ever. */
-static void test_a_layer_from_another_source_is_not_waited_for(void **state) {
+static void test_a_layer_from_another_source_is_not_waited_for(void **) {
     struct rig r;
     struct err err = {0};
     int other;
-    (void) state;
     rig_start(&r);
     struct image_part strangers = {.hex = r.blob.hex, .source = "elsewhere"};
     assert_int_equal(image__partial_acquire(r.store.store, strangers, &other, &err), 0);
@@ -93,11 +91,10 @@ static void test_a_layer_from_another_source_is_not_waited_for(void **state) {
 }
 
 /* The file that a pull has loaded becomes the store's blob. Other manifests may give it any size. */
-static void test_what_is_loaded_is_not_written_again(void **state) {
+static void test_what_is_loaded_is_not_written_again(void **) {
     struct rig r;
     struct err err = {0};
     struct stat st;
-    (void) state;
     rig_start(&r);
     assert_int_equal(pull__advance_blob(&r.pull, &r.blob, &err), 0);
     assert_int_equal(write(r.blob.part, "layer", 5), 5);
@@ -122,9 +119,8 @@ static void test_what_is_loaded_is_not_written_again(void **state) {
 }
 
 /* A registry is a source for each tenant. */
-static void test_sources_are_told_apart_by_tenant_and_registry(void **state) {
+static void test_sources_are_told_apart_by_tenant_and_registry(void **) {
     char a[IMAGE_SOURCE_MAX], b[IMAGE_SOURCE_MAX];
-    (void) state;
     assert_int_equal(image__partial_source_hash("acme@", "docker.io", a), 0);
     assert_int_equal(image__partial_source_hash("acme@", "docker.io", b), 0);
     assert_string_equal(a, b);
@@ -145,9 +141,8 @@ int __wrap_clock_gettime(clockid_t id, struct timespec *ret) {
 
 /* Starts nothing, so no reply ever arrives. */
 typeof(image__fetcher_start) __wrap_image__fetcher_start;
-int __wrap_image__fetcher_start(const struct fetch_image *i, int manifest, struct helper *ret,
-                                struct err *err) {
-    (void) i, (void) manifest, (void) ret, (void) err;
+int __wrap_image__fetcher_start(const struct fetch_image *, int, struct helper *, struct err *err) {
+    (void) err;
     return 0;
 }
 
@@ -157,11 +152,10 @@ static bool skip_time_then_cancel(void *ctx) {
 }
 
 /* A login waits for replies with the same code as a push. */
-static void test_push_times_out_on_a_silent_fetcher(void **state) {
+static void test_push_times_out_on_a_silent_fetcher(void **) {
     unsigned polls = 0;
     const struct image_pull_request q = {
         .name = "localhost/app", .stopped = skip_time_then_cancel, .ctx = &polls};
-    (void) state;
     int r = image_try_login(&q, NULL);
     skipped_s = 0;
     assert_int_equal(r, -ETIMEDOUT);

@@ -19,16 +19,14 @@ static struct {
     char name[16]; /* that who asks is told */
 } asked;
 
-void collection_record_arrival(struct agent_images *a, int result, bool is_of_tenant) {
-    (void) a, (void) result, (void) is_of_tenant;
+void collection_record_arrival(struct agent_images *, int, bool) {
 }
-void collection_await_space(struct agent_images *a, struct space_waiter *w, void (*done)(void *ctx),
+void collection_await_space(struct agent_images *, struct space_waiter *, void (*done)(void *ctx),
                             void *ctx) {
-    (void) a, (void) w, (void) done, (void) ctx;
+    (void) done, (void) ctx;
     fail_msg("no pull here lacks space");
 }
-void collection_stop_waiting(struct agent_images *a, struct space_waiter *w) {
-    (void) a, (void) w;
+void collection_stop_waiting(struct agent_images *, struct space_waiter *) {
 }
 
 static int note(const struct image_pull_request *q) {
@@ -38,62 +36,57 @@ static int note(const struct image_pull_request *q) {
     return 0;
 }
 
-int image_pull(struct image_store *s, const struct image_pull_request *q, struct image_info *ret,
+int image_pull(struct image_store *, const struct image_pull_request *q, struct image_info *ret,
                struct err *err) {
-    (void) s, (void) err;
+    (void) err;
     while (asked.trickles && !q->stopped(q->ctx)) (void) poll(NULL, 0, 1);
     if (asked.trickles) return -ECANCELED;
     return note(q) + strv_add(&ret->names, "corp/secret");
 }
-int image_resolve_remote(struct image_store *s, const struct image_pull_request *q,
+int image_resolve_remote(struct image_store *, const struct image_pull_request *q,
                          char ret[static IMAGE_DIGEST_MAX], struct err *err) {
-    (void) s, (void) err;
+    (void) err;
     *ret = 0;
     return note(q);
 }
-int image_push(struct image_store *s, const struct image_pull_request *q, struct image_info *ret,
+int image_push(struct image_store *, const struct image_pull_request *q, struct image_info *,
                struct err *err) {
-    (void) s, (void) ret, (void) err;
+    (void) err;
     return note(q);
 }
 int image_try_login(const struct image_pull_request *q, struct err *err) {
     (void) err;
     return note(q);
 }
-int image_resolve(struct image_store *s, const char *name, char ret[static IMAGE_DIGEST_MAX],
+int image_resolve(struct image_store *, const char *, char ret[static IMAGE_DIGEST_MAX],
                   struct err *err) {
-    (void) s, (void) name, (void) err;
+    (void) err;
     *ret = 0;
     return 0;
 }
-int image_inspect(struct image_store *s, const char *name, struct image_info *ret,
-                  struct err *err) {
-    (void) s, (void) name, (void) err;
+int image_inspect(struct image_store *, const char *, struct image_info *ret, struct err *err) {
+    (void) err;
     return strv_add(&ret->names, "corp/secret");
 }
-int64_t image_age_ms(struct image_store *s, const char *digest) {
-    (void) s, (void) digest;
+int64_t image_age_ms(struct image_store *, const char *) {
     return 0;
 }
 void image_info_fini(struct image_info *i) {
     strv_fini(&i->names);
 }
-void agent_images__quota_init(struct images_share *s, const struct agent_images *a, const char *app,
-                              uint64_t bytes) {
-    (void) a, (void) bytes;
+void agent_images__quota_init(struct images_share *s, const struct agent_images *, const char *app,
+                              uint64_t) {
     tenant_beside(app, "", s->tenant);
     s->of.tenant = *s->tenant ? s->tenant : NULL;
 }
-void agent_images__evict_over_quota(struct agent_images *a, const struct image_quota *share) {
-    (void) a, (void) share;
+void agent_images__evict_over_quota(struct agent_images *, const struct image_quota *) {
 }
 void agent_images__unref(struct agent_images *a) {
     a->refs--;
 }
 
-static void over(void *ctx, int result, const struct err *err, const struct image_info *info,
-                 bool remote) {
-    (void) ctx, (void) err, (void) remote;
+static void over(void *, int result, const struct err *err, const struct image_info *info, bool) {
+    (void) err;
     assert_int_equal(result, 0);
     assert_int_equal(info->names.n, 1);
     snprintf(asked.name, sizeof asked.name, "%s", info->names.v[0]);
@@ -122,8 +115,7 @@ static void order(const char *owner, const char *name, bool resolve) {
 }
 
 /* What a name means on a node is everybody's: a tenant's registry, or its word, does not change it. */
-static void test_what_tenants_pull_or_resolve_gets_no_name(void **state) {
-    (void) state;
+static void test_what_tenants_pull_or_resolve_gets_no_name(void **) {
     for (int resolve = 0; resolve < 2; resolve++) {
         order("acme@shop", "web", resolve);
         assert_true(asked.unnamed && asked.foreign);
@@ -135,22 +127,20 @@ static void test_what_tenants_pull_or_resolve_gets_no_name(void **state) {
 }
 
 /* That an image is here proves nothing for who knows its digest. */
-static void test_a_tenants_digest_is_asked_for(void **state) {
-    (void) state;
+static void test_a_tenants_digest_is_asked_for(void **) {
     order("acme@shop", "web@sha256:1", true);
     assert_true(asked.registry);
     order("shop", "web@sha256:1", true);
     assert_false(asked.registry);
 }
 
-static void on_end(void *ctx, int result, const struct err *err, const struct image_info *info,
-                   bool remote) {
-    (void) err, (void) info, (void) remote;
+static void on_end(void *ctx, int result, const struct err *err, const struct image_info *, bool) {
+    (void) err;
     *(int *) ctx = result;
 }
 
 /* Each tenant has a registry that never ends. Who comes next need not wait for all of them. */
-static void test_tenants_take_turns(void **state) {
+static void test_tenants_take_turns(void **) {
     static const struct pull_ops ops = {.over = on_end};
     enum { ALL = AGENT_IMAGES_TENANTS_MAX };
     struct agent_images a = {.refs = 1, .turn_ms = INT64_MAX};
@@ -159,7 +149,6 @@ static void test_tenants_take_turns(void **state) {
     char owner[32];
     struct err err = {0};
     uv_loop_t loop;
-    (void) state;
     asked.trickles = true;
     list_init(&a.pulls);
     list_init(&a.waiting_pulls);

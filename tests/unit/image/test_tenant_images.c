@@ -460,9 +460,7 @@ static void test_pulls_do_not_put_off_what_is_shed(void **state) {
     registries_end(&g, 1);
 }
 
-static void note_look(void *ctx, const char *whose, struct strv *ret) {
-    (void) whose;
-    (void) ret;
+static void note_look(void *ctx, const char *, struct strv *) {
     ++*(int *) ctx;
 }
 

@@ -219,7 +219,7 @@ static void test_a_layer_that_others_have_brought_must_fit(void **state) {
     int pulled = pull_for(r, acme, g[1]->name, MIB / 4, &why);
     int with_room = pull_for(r, acme, g[1]->name, 8 * MIB, &why);
     registries_end(g, array_len(g));
-    (void) !fd_remove_tree(r->store.store->tmp, "parts");
+    (void) fd_remove_tree(r->store.store->tmp, "parts");
     assert_int_equal(pulled, -EDQUOT);
     assert_int_equal(with_room, 0);
 }

@@ -69,8 +69,7 @@ int upstream_at(int type, uint32_t address) {
     return fd;
 }
 
-int setup(void **state) {
-    (void) state;
+int setup(void **) {
     memset(&w, 0, sizeof w);
     struct err err = {0};
     w.original = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
@@ -98,8 +97,7 @@ static void on_closed(void *arg) {
     *(bool *) arg = true;
 }
 
-int teardown(void **state) {
-    (void) state;
+int teardown(void **) {
     bool closed = false;
     agent_dns_close(w.dns, on_closed, &closed);
     assert_int_equal(uv_run(&w.loop, UV_RUN_DEFAULT), 0);

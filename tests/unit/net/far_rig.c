@@ -102,8 +102,7 @@ void far_apply(int machine) {
 
 /* --- the machines --- */
 
-static void on_repair(void *arg, const char *text) {
-    (void) arg;
+static void on_repair(void *, const char *text) {
     snprintf(f.said, sizeof f.said, "%s", text);
 }
 
@@ -159,9 +158,8 @@ void far_relink(int task) {
     world_task_links(&l, 1);
 }
 
-int far_setup(void **state) {
+int far_setup(void **) {
     static const char *const ports[] = {"p0", "p1", "p2"};
-    (void) state;
     f.said[0] = 0;
     memset(f.own_port, 0, sizeof f.own_port);
     for (int m = 0; m < MACHINES; m++)
@@ -197,8 +195,7 @@ int far_setup(void **state) {
     return 0;
 }
 
-int far_teardown(void **state) {
-    (void) state;
+int far_teardown(void **) {
     for (int m = 0; m < MACHINES; m++) {
         unlink(f.key_path[m]);
         net_free(f.net[m]);

@@ -158,8 +158,7 @@ static void expect_free(int network) {
         if (clock_mono_ms() > end) fail_msg("port 53 is held for ever");
 }
 
-static int set_up(void **state) {
-    (void) state;
+static int set_up(void **) {
     w.possible = node_possible();
     if (!w.possible) return 0;
     w.original = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
@@ -171,8 +170,7 @@ static int set_up(void **state) {
     return 0;
 }
 
-static int tear_down(void **state) {
-    (void) state;
+static int tear_down(void **) {
     if (!w.possible) return 0;
     node_stop(&w.node);
     world_enter(w.original);
@@ -181,8 +179,7 @@ static int tear_down(void **state) {
     return 0;
 }
 
-static void test_questions_wait_for_the_next_agent(void **state) {
-    (void) state;
+static void test_questions_wait_for_the_next_agent(void **) {
     if (!w.possible) skip();
     start_agent(0);
     expect_names();
@@ -193,8 +190,7 @@ static void test_questions_wait_for_the_next_agent(void **state) {
     kill_agent();
 }
 
-static void test_questions_wait_whoever_else_dies(void **state) {
-    (void) state;
+static void test_questions_wait_whoever_else_dies(void **) {
     if (!w.possible) skip();
     start_agent(0);
     expect_names();
@@ -210,8 +206,7 @@ static void test_questions_wait_whoever_else_dies(void **state) {
 }
 
 /* As an upgrade does it: all but the keeper end, and that becomes another one while the agent starts. */
-static void test_questions_wait_through_an_upgrade(void **state) {
-    (void) state;
+static void test_questions_wait_through_an_upgrade(void **) {
     if (!w.possible) skip();
     start_agent(0);
     expect_names();
@@ -227,8 +222,7 @@ static void test_questions_wait_through_an_upgrade(void **state) {
     node_connect(&w.node);
 }
 
-static void test_network_that_went_meanwhile_is_let_go(void **state) {
-    (void) state;
+static void test_network_that_went_meanwhile_is_let_go(void **) {
     if (!w.possible) skip();
     start_agent(0);
     expect_names();
@@ -240,8 +234,7 @@ static void test_network_that_went_meanwhile_is_let_go(void **state) {
     kill_agent();
 }
 
-static void test_nothing_is_held_for_an_agent_that_does_not_come(void **state) {
-    (void) state;
+static void test_nothing_is_held_for_an_agent_that_does_not_come(void **) {
     if (!w.possible) skip();
     start_agent(0);
     expect_names();
@@ -251,8 +244,7 @@ static void test_nothing_is_held_for_an_agent_that_does_not_come(void **state) {
     assert_int_equal(ask(SOCK_DGRAM, 0), -ECONNREFUSED);
 }
 
-static void test_keeper_that_does_not_know_it_changes_nothing(void **state) {
-    (void) state;
+static void test_keeper_that_does_not_know_it_changes_nothing(void **) {
     if (!w.possible) skip();
     char path[PATHS_FULL_MAX];
     assert_int_equal(unlink(paths_run(&w.node.paths, "names.sock", path)), 0);
@@ -274,8 +266,7 @@ static int say(enum fdstore_op op) {
 }
 
 /* What one agent leaves is there for the next, also when both come before the keeper looks. */
-static void test_keeper_that_is_late_loses_nothing(void **state) {
-    (void) state;
+static void test_keeper_that_is_late_loses_nothing(void **) {
     if (!w.possible) skip();
     start_agent(0);
     expect_names();

@@ -16,8 +16,7 @@
 #include "proto/base/mem.h"
 
 /* Connections of one task that ask all the time. */
-static void test_one_task_leaves_others_room_by_tcp(void **state) {
-    (void) state;
+static void test_one_task_leaves_others_room_by_tcp(void **) {
     int fds[3 * DNS_CLIENTS_PER_NETWORK_MAX];
     for (size_t i = 0; i < array_len(fds); i++) {
         fds[i] = socket_of(SOCK_STREAM, PROXY_A, GW_A);
@@ -39,8 +38,7 @@ static void test_one_task_leaves_others_room_by_tcp(void **state) {
     for (size_t i = 0; i < array_len(fds); i++) close(fds[i]);
 }
 
-static void of_one_tenant(void *arg, uint32_t address, struct agent_dns_task *ret) {
-    (void) arg;
+static void of_one_tenant(void *, uint32_t address, struct agent_dns_task *ret) {
     ret->app = address == BLOG_1 ? "else@blog" : "acme@shop";
 }
 
@@ -52,8 +50,7 @@ static void has_no_place(uint32_t asker, uint32_t gateway, uint64_t began) {
 }
 
 /* Two of its tasks ask, and nobody answers yet: a third one hears so at once. */
-static void test_questions_of_a_tenant_leave_places_to_others(void **state) {
-    (void) state;
+static void test_questions_of_a_tenant_leave_places_to_others(void **) {
     agent_dns_set_tasks(w.dns, of_one_tenant, NULL);
     const uint32_t askers[] = {WEB_1, PROXY_A};
     int fds[array_len(askers)];
@@ -73,8 +70,7 @@ static void test_questions_of_a_tenant_leave_places_to_others(void **state) {
 }
 
 /* Any user of the host may ask by each gateway's address, and would have all places. */
-static void test_the_host_is_one_asker_at_all_gateways(void **state) {
-    (void) state;
+static void test_the_host_is_one_asker_at_all_gateways(void **) {
     uint8_t buf[512];
     size_t n = wire_query(buf, 0x4711, "example.org", DNS_A, 0);
     w.view->networks.v[1]->internal = false;
@@ -90,8 +86,7 @@ static void test_the_host_is_one_asker_at_all_gateways(void **state) {
 }
 
 /* Else who connects without end keeps the loop from all else. */
-static void test_one_is_accepted_in_a_turn(void **state) {
-    (void) state;
+static void test_one_is_accepted_in_a_turn(void **) {
     int fds[8];
     unsigned before = w.loop.active_handles;
     for (size_t i = 0; i < array_len(fds); i++) fds[i] = socket_of(SOCK_STREAM, WEB_1, GW_A);
@@ -102,8 +97,7 @@ static void test_one_is_accepted_in_a_turn(void **state) {
 }
 
 /* Each of its addresses has one connection, as the other's has. */
-static void test_a_tenants_many_addresses_leave_room_by_tcp(void **state) {
-    (void) state;
+static void test_a_tenants_many_addresses_leave_room_by_tcp(void **) {
     enum { EACH = DNS_CLIENTS_PER_NETWORK_MAX, NETWORKS = DNS_CLIENTS_MAX / EACH };
     int fds[DNS_CLIENTS_MAX];
     char c;
@@ -123,8 +117,7 @@ static void test_a_tenants_many_addresses_leave_room_by_tcp(void **state) {
 }
 
 /* Each is a connection of the host's. */
-static void test_a_tenant_has_a_rate_of_questions(void **state) {
-    (void) state;
+static void test_a_tenant_has_a_rate_of_questions(void **) {
     uint8_t question[512], answer[512];
     size_t n = wire_query(question, 0x4711, "example.org", DNS_A, 0);
     auto_fd int fd = socket_of(SOCK_DGRAM, WEB_1, GW_A);
@@ -142,8 +135,7 @@ static void test_a_tenant_has_a_rate_of_questions(void **state) {
 }
 
 /* Is asked once for each connection and each name outside, and makes that cost more than a tenant may use at once. */
-static void take_long(void *arg, uint32_t address, struct agent_dns_task *ret) {
-    (void) ret;
+static void take_long(void *arg, uint32_t address, struct agent_dns_task *) {
     if (address != WEB_1) return;
     int64_t until =
         clock__ns(CLOCK_THREAD_CPUTIME_ID) + (DNS_TENANT_WORK_MS + 1) * INT64_C(1000000);
@@ -157,8 +149,7 @@ static void make_a_tenants(Orlop__ViewNetwork *n) {
     assert_int_equal(apply(NULL), 0);
 }
 
-static void test_a_tenant_has_a_share_of_the_loop(void **state) {
-    (void) state;
+static void test_a_tenant_has_a_share_of_the_loop(void **) {
     enum { QUESTIONS = 3 };
     uint8_t buf[512];
     int begun = 0;
@@ -186,8 +177,7 @@ static void run_until(const int *begun, int n) {
 }
 
 /* By the loop's own clock: each but the first has waited for the rest that the one before has cost. */
-static void test_a_tenants_share_counts_by_tcp_too(void **state) {
-    (void) state;
+static void test_a_tenants_share_counts_by_tcp_too(void **) {
     enum { REST_MS = 8 * (DNS_TENANT_WORK_MS + 1), STEPS = 4 };
     uint8_t buf[512];
     int begun = 0;
@@ -214,8 +204,7 @@ static void note_unread(uv_handle_t *h, void *bytes) {
 }
 
 /* Else they stay in the kernel for as long as the asker is there, as the agent's memory. */
-static void test_answers_that_nobody_reads_go_with_their_connection(void **state) {
-    (void) state;
+static void test_answers_that_nobody_reads_go_with_their_connection(void **) {
     uint8_t buf[512];
     int small = 1, unread = 0;
     view_replicas(w.view->services.v[0], IP(10, 80, 1, 0), 700);

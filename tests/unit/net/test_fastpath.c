@@ -66,8 +66,7 @@ static int open_at(int machine, int task) {
 
 /* --- what passes --- */
 
-static void test_tasks_talk_past_other_rules(void **state) {
-    (void) state;
+static void test_tasks_talk_past_other_rules(void **) {
     far_settle();
     for (int m = 0; m < MACHINES; m++) far_shut(m);
     struct far_seen s = far_ask(f.task[ASK1], SOCK_STREAM, VIP_WEB, 80, 60);
@@ -82,8 +81,7 @@ static void test_tasks_talk_past_other_rules(void **state) {
     assert_int_equal(far_ask(f.task[ASK1], SOCK_DGRAM, far_tasks[WEB2].address, 80, 1).failures, 1);
 }
 
-static void test_much_gets_there_whole(void **state) {
-    (void) state;
+static void test_much_gets_there_whole(void **) {
     static char data[1 << 20], got[sizeof data];
     int server;
     far_settle();
@@ -108,8 +106,7 @@ static void test_much_gets_there_whole(void **state) {
 
 /* --- what the agent asks --- */
 
-static void test_a_connection_counts_until_its_end(void **state) {
-    (void) state;
+static void test_a_connection_counts_until_its_end(void **) {
     int server;
     char c;
     far_settle();
@@ -130,8 +127,7 @@ static void test_a_connection_counts_until_its_end(void **state) {
     close(client);
 }
 
-static void test_clients_of_a_dead_task_hear_of_it(void **state) {
-    (void) state;
+static void test_clients_of_a_dead_task_hear_of_it(void **) {
     int server;
     char c;
     far_settle();
@@ -150,8 +146,7 @@ static void test_clients_of_a_dead_task_hear_of_it(void **state) {
 
 /* --- what happens to it --- */
 
-static void test_a_link_that_is_made_again_goes_on(void **state) {
-    (void) state;
+static void test_a_link_that_is_made_again_goes_on(void **) {
     int server[2];
     far_settle();
     auto_fd int near = connect_to(ASK1, VIP_WEB, WEB1, &server[0]);
@@ -167,11 +162,10 @@ static void test_a_link_that_is_made_again_goes_on(void **state) {
     close(server[1]);
 }
 
-static void test_a_link_with_a_limit_gets_no_more(void **state) {
+static void test_a_link_with_a_limit_gets_no_more(void **) {
     enum { RATE = 1 << 20, BYTES = 640 << 10, LEAST_MS = 400 }; /* 128 KiB pass at once */
     static char data[64 << 10];
     int server;
-    (void) state;
     world_limit_links(RATE);
     far_relink(WEB1);
     world_limit_links(0);
@@ -206,8 +200,7 @@ static int connect_from_port(uint16_t own, uint32_t address) {
 }
 
 /* By its VIP and directly: to the task both would be the same connection. */
-static void test_one_port_may_ask_one_task_twice(void **state) {
-    (void) state;
+static void test_one_port_may_ask_one_task_twice(void **) {
     int server[2];
     far_settle();
     auto_fd int one = connect_from_port(5000, VIP_HIDE);
@@ -259,8 +252,7 @@ static void await_retry(int fd) {
 }
 
 /* Its answer was lost: a second task would answer beside it, and the client be reset. */
-static void test_a_retry_stays_with_the_task_that_answered(void **state) {
-    (void) state;
+static void test_a_retry_stays_with_the_task_that_answered(void **) {
     int fds[16], n = 0;
     far_settle();
     for (size_t i = 0; i < array_len(fds); i++) fds[i] = connect_deaf(ASK1, VIP_WEB);
@@ -272,8 +264,7 @@ static void test_a_retry_stays_with_the_task_that_answered(void **state) {
 
 /* A machine asks for its own tasks only. What the program does not take meets the rules, which are shut
  * here, as are the answer's: nobody resets what was not asked for. */
-static void test_who_asks_lives_where_the_frame_comes_from(void **state) {
-    (void) state;
+static void test_who_asks_lives_where_the_frame_comes_from(void **) {
     far_settle();
     far_shut(0);
     far_shut(1);
@@ -286,8 +277,7 @@ static void test_who_asks_lives_where_the_frame_comes_from(void **state) {
 }
 
 /* The program does not look at sequence numbers: it would forget the connection. */
-static void test_a_machine_ends_no_connection_of_others(void **state) {
-    (void) state;
+static void test_a_machine_ends_no_connection_of_others(void **) {
     struct sockaddr_in own = {0};
     socklen_t size = sizeof own;
     far_settle();
@@ -317,8 +307,7 @@ static void send_tagged_syn(uint8_t vlan) {
 }
 
 /* The machine's own frame around it would keep the tag. */
-static void test_a_task_chooses_no_vlan(void **state) {
-    (void) state;
+static void test_a_task_chooses_no_vlan(void **) {
     far_settle();
     send_tagged_syn(5);
     assert_int_equal(open_at(0, WEB2), 0);
@@ -333,8 +322,7 @@ static bool note(const void *arg, const struct conntrack_entry *e) {
 }
 
 /* An idle connection may be days old, one that has ended only has to see its last packets off. */
-static void test_what_is_over_is_forgotten(void **state) {
-    (void) state;
+static void test_what_is_over_is_forgotten(void **) {
     static const struct {
         uint32_t bits, stays, goes;
     } cases[] = {
@@ -395,14 +383,13 @@ static void add_task_links(int first, int last) {
 }
 
 /* The previous agent exited before it had attached its program to most links. */
-static void test_a_restart_leaves_new_links_to_the_scan_thread(void **state) {
+static void test_a_restart_leaves_new_links_to_the_scan_thread(void **) {
     enum { OLD = 2, ALL = 40 };
     static const struct net__state nothing;
     static struct net__self task;
     static struct net__state one = {.selfs = &task, .n_selfs = 1};
     struct fastpath previous = {0}, next = {0};
     struct netlink rt;
-    (void) state;
     world_enter(f.outside);
     assert_int_equal(netlink_open(&rt, NETLINK_ROUTE, NULL), 0);
     add_task_links(1, OLD);

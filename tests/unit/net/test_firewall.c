@@ -102,8 +102,7 @@ static const struct chain_case cases[] = {
      ""},
 };
 
-static void test_plan_puts_ours_first(void **state) {
-    (void) state;
+static void test_plan_puts_ours_first(void **) {
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct firewall_chain c = cases[i].chain;
         for (size_t k = 0; k < 5 && cases[i].rules[k]; k++)
@@ -125,8 +124,7 @@ static void test_plan_puts_ours_first(void **state) {
 }
 
 /* Nobody else may write into its table: it is asked itself. */
-static void test_plan_asks_firewalld(void **state) {
-    (void) state;
+static void test_plan_asks_firewalld(void **) {
     for (size_t n_ours = 0; n_ours < 2; n_ours++)
         for (int wanted = 0; wanted < 2; wanted++) {
             struct firewall_chain c = {
@@ -143,8 +141,7 @@ static void test_plan_asks_firewalld(void **state) {
 }
 
 /* More than there can be of ours: a user who copied them. */
-static void test_rules_beyond_the_limit_are_others(void **state) {
-    (void) state;
+static void test_rules_beyond_the_limit_are_others(void **) {
     struct firewall_chain c = {.tool = FIREWALL_IPTABLES, .hook = NF_INET_FORWARD};
     for (int i = 0; i < 3 * FIREWALL_OURS_MAX; i++)
         firewall__record_scanned_rule(&c, "orlop:to", 8, 1);
@@ -157,8 +154,7 @@ static void test_rules_beyond_the_limit_are_others(void **state) {
     buf_fini(&out);
 }
 
-static void test_closer_is_named_with_his_own_command(void **state) {
-    (void) state;
+static void test_closer_is_named_with_his_own_command(void **) {
     static const struct {
         struct firewall_chain chain;
         const char *name, *command;

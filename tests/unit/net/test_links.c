@@ -54,9 +54,8 @@ static bool kernel_tells(void) {
            (major > 6 || (major == 6 && minor >= 8));
 }
 
-static void test_the_first_packet_arrives(void **state) {
+static void test_the_first_packet_arrives(void **) {
     enum { ROUNDS = 30 };
-    (void) state;
     if (!kernel_tells()) skip();
     for (int i = 0; i < ROUNDS; i++) {
         auto_fd int task = new_link();
@@ -68,8 +67,7 @@ static void test_the_first_packet_arrives(void **state) {
     }
 }
 
-static void test_a_removed_link_is_out_of_sight(void **state) {
-    (void) state;
+static void test_a_removed_link_is_out_of_sight(void **) {
     auto_fd int task = new_link();
     unsigned index = if_nametoindex("olvtest");
     assert_int_not_equal(index, 0);
@@ -80,8 +78,7 @@ static void test_a_removed_link_is_out_of_sight(void **state) {
     assert_int_equal(link_remove(if_nametoindex("olvtest")), 0);
 }
 
-static void test_a_fully_removed_link_has_left_sysfs(void **state) {
-    (void) state;
+static void test_a_fully_removed_link_has_left_sysfs(void **) {
     for (int i = 0; i < 30; i++) {
         auto_fd int task = new_link();
         world_enter(task);
@@ -112,9 +109,8 @@ static int64_t carry(int from, int to, size_t bytes) {
     return clock_mono_ms() - begin;
 }
 
-static void test_a_link_carries_what_it_may(void **state) {
+static void test_a_link_carries_what_it_may(void **) {
     enum { RATE = 8 << 20, BYTES = 4 << 20, LEAST_MS = 400 };
-    (void) state;
     world_limit_links(RATE);
     auto_fd int task = new_link();
     world_limit_links(0);
@@ -186,8 +182,7 @@ static void ask_for_others(void) {
     }
 }
 
-static void test_a_task_fills_no_table_of_neighbours(void **state) {
-    (void) state;
+static void test_a_task_fills_no_table_of_neighbours(void **) {
     auto_fd int task = new_link();
     auto_fd int server = world_listen(host, SOCK_DGRAM, 53);
     world_enter(task);
@@ -203,9 +198,8 @@ static void test_a_task_fills_no_table_of_neighbours(void **state) {
 }
 
 /* The rules judge a packet by its first stop. The kernel follows the others only where this switch is on, too. */
-static void test_a_task_chooses_no_route(void **state) {
+static void test_a_task_chooses_no_route(void **) {
     auto_free char *text = NULL;
-    (void) state;
     assert_int_equal(
         fd_write_file(AT_FDCWD, "/proc/sys/net/ipv4/conf/default/accept_source_route", "1"), 0);
     auto_fd int task = new_link();
@@ -217,8 +211,7 @@ static void test_a_task_chooses_no_route(void **state) {
 }
 
 /* To this one the kernel would answer after two runs of modprobe. */
-static void test_no_ioctl_asks_for_a_link_that_may_be_missing(void **state) {
-    (void) state;
+static void test_no_ioctl_asks_for_a_link_that_may_be_missing(void **) {
     struct sock_filter code[] = {
         BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_ioctl, 0, 1),
@@ -235,16 +228,14 @@ static void test_no_ioctl_asks_for_a_link_that_may_be_missing(void **state) {
     assert_int_equal(status, 0);
 }
 
-static int make_host(void **state) {
-    (void) state;
+static int make_host(void **) {
     host = world_netns();
     world_enter(host);
     world_local_address(GW_A);
     return 0;
 }
 
-static int leave_host(void **state) {
-    (void) state;
+static int leave_host(void **) {
     fd_close(&host); /* the process is still in it */
     return 0;
 }

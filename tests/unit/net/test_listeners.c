@@ -35,8 +35,7 @@ static int listen_at(const char *address, uint16_t port) {
     return steal_fd(&fd);
 }
 
-static void test_look_finds_what_listens_there_and_nothing_else(void **state) {
-    (void) state;
+static void test_look_finds_what_listens_there_and_nothing_else(void **) {
     auto_fd int own = world_netns();
     auto_fd int other = world_netns();
     auto_fd int elsewhere = world_listen(own, SOCK_STREAM, 10);
@@ -74,8 +73,7 @@ static void see_and_look_elsewhere(const struct listener *l, void *arg) {
 }
 
 /* As the agent's loop and its network's thread do at times. */
-static void test_two_dumps_at_once_each_have_their_own_answer(void **state) {
-    (void) state;
+static void test_two_dumps_at_once_each_have_their_own_answer(void **) {
     auto_fd int one = world_netns(), other = world_netns();
     int fds[] = {world_listen(one, SOCK_STREAM, 10), world_listen(one, SOCK_STREAM, 11),
                  world_listen(other, SOCK_STREAM, 20), world_listen(other, SOCK_STREAM, 21)};
@@ -87,8 +85,7 @@ static void test_two_dumps_at_once_each_have_their_own_answer(void **state) {
     for (size_t i = 0; i < array_len(fds); i++) fd_close(&fds[i]);
 }
 
-static void test_look_refuses_what_is_no_namespace(void **state) {
-    (void) state;
+static void test_look_refuses_what_is_no_namespace(void **) {
     struct found seen = {0};
     struct err err = {0};
     auto_fd int null = open("/dev/null", O_RDONLY | O_CLOEXEC);
@@ -96,18 +93,15 @@ static void test_look_refuses_what_is_no_namespace(void **state) {
     assert_string_equal(err.text, "cannot enter a network namespace");
 }
 
-static int ignore(const struct nlmsghdr *h, void *arg) {
-    (void) h;
-    (void) arg;
+static int ignore(const struct nlmsghdr *, void *) {
     return 0;
 }
 
 /* The agent's loop asks, and has more to do than to wait for ever. */
-static void test_answer_that_does_not_come_is_an_error(void **state) {
+static void test_answer_that_does_not_come_is_an_error(void **) {
     alignas(struct nlmsghdr) char buf[64];
     struct netlink n;
     struct rtgenmsg *g;
-    (void) state;
     assert_int_equal(netlink_open(&n, NETLINK_ROUTE, NULL), 0);
     struct nlmsghdr *request = netlink_begin(buf, NLMSG_NOOP, 0, sizeof *g, &g);
     assert_int_equal(netlink_get(&n, request, ignore, NULL), -ETIMEDOUT);

@@ -65,8 +65,7 @@ static void resolve(const char *name, uint32_t address) {
     commit();
 }
 
-static void test_none_allows_only_own_networks_and_responses(void **state) {
-    (void) state;
+static void test_none_allows_only_own_networks_and_responses(void **) {
     auto_fd int dns = world_listen(w.host, SOCK_STREAM, 53);
     restrict_a1("", "none");
     const uint32_t denied[][2] = {{PUBLIC, 80}, {OUTSIDE, 80}, {HOST, 22},  {GW_A, 22},
@@ -89,15 +88,13 @@ static void test_none_allows_only_own_networks_and_responses(void **state) {
     assert_false(table_has("chain egress {") || table_has("egress_p"));
 }
 
-static void test_public_excludes_private_addresses(void **state) {
-    (void) state;
+static void test_public_excludes_private_addresses(void **) {
     restrict_a1("public", "");
     assert_true(reaches(A1, PUBLIC, 80));
     assert_false(reaches(A1, OUTSIDE, 80));
 }
 
-static void test_rules_match_address_protocol_and_port(void **state) {
-    (void) state;
+static void test_rules_match_address_protocol_and_port(void **) {
     auto_fd int other = world_listen(w.outside, SOCK_STREAM, 81);
     restrict_a1("10.99.0.0/24:70-80,11.0.0.1:81/tcp,0.0.0.0/0:80/udp,[::/0]", "");
     assert_true(reaches(A1, OUTSIDE, 80));
@@ -107,16 +104,14 @@ static void test_rules_match_address_protocol_and_port(void **state) {
     assert_false(reaches(A1, PUBLIC2, 81));
 }
 
-static void test_both_policies_must_allow(void **state) {
-    (void) state;
+static void test_both_policies_must_allow(void **) {
     restrict_a1("public", "11.0.0.1,10.99.0.100");
     assert_true(reaches(A1, PUBLIC, 80));
     assert_false(reaches(A1, PUBLIC2, 80));
     assert_false(reaches(A1, OUTSIDE, 80));
 }
 
-static void test_a_name_opens_only_its_public_addresses(void **state) {
-    (void) state;
+static void test_a_name_opens_only_its_public_addresses(void **) {
     restrict_a1("*.a.test:80,b.test:81", "");
     assert_false(reaches(A1, PUBLIC, 80));
     resolve("www.a.test", PUBLIC);
@@ -134,8 +129,7 @@ static void test_a_name_opens_only_its_public_addresses(void **state) {
     assert_false(reaches(A1, PUBLIC, 80));
 }
 
-static void test_resolved_addresses_are_bounded(void **state) {
-    (void) state;
+static void test_resolved_addresses_are_bounded(void **) {
     restrict_a1("a.test", "");
     resolve("a.test", PUBLIC);
     for (uint32_t i = 0; i < EGRESS_RESOLVED_MAX; i++) record("a.test", PUBLIC2 + i, UINT32_MAX);
@@ -144,8 +138,7 @@ static void test_resolved_addresses_are_bounded(void **state) {
     assert_true(reaches(A1, PUBLIC2, 80));
 }
 
-static void test_a_connection_outlives_its_name_but_not_its_policy(void **state) {
-    (void) state;
+static void test_a_connection_outlives_its_name_but_not_its_policy(void **) {
     uint32_t from;
     char byte = 0;
     restrict_a1("a.test", "");
@@ -166,8 +159,7 @@ static void test_a_connection_outlives_its_name_but_not_its_policy(void **state)
     assert_int_equal(recv(server, &byte, 1, MSG_DONTWAIT), -1);
 }
 
-static void test_policies_survive_a_restart_and_a_flush(void **state) {
-    (void) state;
+static void test_policies_survive_a_restart_and_a_flush(void **) {
     const struct net_config cfg = config();
     restrict_a1("a.test", "");
     resolve("a.test", PUBLIC);
@@ -189,8 +181,7 @@ static void add_denials(void *arg, const char *task, uint64_t packets, const cha
     *(uint64_t *) arg += packets;
 }
 
-static void test_each_denial_is_reported_once(void **state) {
-    (void) state;
+static void test_each_denial_is_reported_once(void **) {
     uint64_t total = 0;
     restrict_a1("none", "");
     for (uint64_t sent = 1; sent <= 3; sent++) {
@@ -202,9 +193,8 @@ static void test_each_denial_is_reported_once(void **state) {
     }
 }
 
-static void test_the_send_rate_is_limited(void **state) {
+static void test_the_send_rate_is_limited(void **) {
     enum { RATE = 10000, BURST = RATE + (128 << 10), DATAGRAMS = 2000 };
-    (void) state;
     char data[1000] = "";
     int64_t received = 0, began_ms = clock_mono_ms();
     apply_source((struct net_egress){
@@ -225,8 +215,7 @@ static void test_the_send_rate_is_limited(void **state) {
     assert_true(reaches(A1, OUTSIDE, 80));
 }
 
-static void test_a_neighbours_address_does_not_evade_the_policy(void **state) {
-    (void) state;
+static void test_a_neighbours_address_does_not_evade_the_policy(void **) {
     auto_fd int server = world_listen(w.outside, SOCK_DGRAM, 80);
     restrict_a1("none", "");
     world_enter(w.task[A1]);
@@ -237,9 +226,8 @@ static void test_a_neighbours_address_does_not_evade_the_policy(void **state) {
     assert_false(world_await(server));
 }
 
-static void test_no_policy_opens_the_host_or_another_network(void **state) {
+static void test_no_policy_opens_the_host_or_another_network(void **) {
     static char tenant[] = "acme";
-    (void) state;
     w.view->networks.v[0]->tenant = tenant;
     restrict_a1("0.0.0.0/0", "");
     assert_true(reaches(A1, HOST, 8083));
@@ -248,11 +236,10 @@ static void test_no_policy_opens_the_host_or_another_network(void **state) {
     assert_false(reaches(A1, VIP_DB, 80));
 }
 
-static void test_connections_are_limited(void **state) {
+static void test_connections_are_limited(void **) {
     enum { LIMIT = 16 };
     static char tenant[] = "acme";
     int fds[LIMIT];
-    (void) state;
     w.view->networks.v[0]->tenant = tenant;
     w.view->networks.v[0]->connections = LIMIT;
     restrict_a1("a.test", "");

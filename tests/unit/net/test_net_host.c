@@ -35,8 +35,7 @@ static int try(int netns, uint32_t address) {
     return fd < 0 ? fd : 0;
 }
 
-static void test_the_host_gets_where_its_default_route_leads(void **state) {
-    (void) state;
+static void test_the_host_gets_where_its_default_route_leads(void **) {
     assert_int_equal(try(w.host, IN_POOL), 0);
     assert_int_equal(try(w.host, IN_VIPS), 0);
     apply(w.view);
@@ -45,8 +44,7 @@ static void test_the_host_gets_where_its_default_route_leads(void **state) {
     assert_int_equal(try(w.host, IN_NETWORK), -EHOSTUNREACH);
 }
 
-static void test_what_tasks_ask_of_the_pool_does_not_leave(void **state) {
-    (void) state;
+static void test_what_tasks_ask_of_the_pool_does_not_leave(void **) {
     assert_int_equal(try(w.task[A1], OUTSIDE), 0);
     assert_int_equal(try(w.task[A1], IN_POOL), -ECONNREFUSED);
     assert_int_equal(try(w.task[A1], IN_VIPS), -ECONNREFUSED);
@@ -62,8 +60,7 @@ static bool task_is_refused(void) {
 }
 
 /* A VPN comes up, and goes. */
-static void test_tasks_follow_a_route_of_the_host_into_the_pool(void **state) {
-    (void) state;
+static void test_tasks_follow_a_route_of_the_host_into_the_pool(void **) {
     world_route(IP(10, 85, 0, 0), 16, OUTSIDE);
     dispatch_for(task_gets_there);
     assert_int_equal(try(w.host, IN_POOL), 0);
@@ -75,8 +72,7 @@ static bool host_gets_into_the_network(void) {
     return try(w.host, IN_NETWORK) == 0;
 }
 
-static void test_a_wide_route_that_comes_later_counts_for_the_host_alone(void **state) {
-    (void) state;
+static void test_a_wide_route_that_comes_later_counts_for_the_host_alone(void **) {
     world_route(IP(10, 0, 0, 0), 8, OUTSIDE);
     dispatch_for(host_gets_into_the_network);
     assert_int_equal(try(w.task[A1], IN_NETWORK), -ECONNREFUSED);
@@ -93,8 +89,7 @@ static void test_a_wide_route_that_comes_later_counts_for_the_host_alone(void **
 
 /* By the first address that the kernel finds, which may be another app's gateway, connections would end with that
  * app. */
-static void test_the_host_asks_a_task_by_its_own_gateway(void **state) {
-    (void) state;
+static void test_the_host_asks_a_task_by_its_own_gateway(void **) {
     uint32_t from = 0;
     world_delete_link("olvb1");
     struct world_link l = task_link(B1, "olvb1", NET_B);
@@ -114,8 +109,7 @@ static bool link_has_gone(void) {
 }
 
 /* Each time that the tables are loaded anew, all tenants have all of their connections again. */
-static void test_a_tasks_route_is_none_of_the_hosts(void **state) {
-    (void) state;
+static void test_a_tasks_route_is_none_of_the_hosts(void **) {
     world_delete_link("olg2"); /* the host's routes are looked at, with those of the tasks */
     dispatch_for(said_something);
     auto_free char *before = ruleset();
@@ -142,9 +136,8 @@ static void send_raw(int fd, uint32_t address) {
                      sizeof p);
 }
 
-static void test_a_tenant_takes_no_tunnel_of_the_host(void **state) {
+static void test_a_tenant_takes_no_tunnel_of_the_host(void **) {
     char acme[] = "acme", *none = w.view->networks.v[0]->tenant;
-    (void) state;
     w.view->networks.v[0]->tenant = acme;
     apply(w.view);
     w.view->networks.v[0]->tenant = none;

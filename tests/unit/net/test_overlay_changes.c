@@ -48,8 +48,7 @@ static const char *const links[4] = {"link"};
 
 /* --- machines --- */
 
-static void test_nothing_leads_to_a_machine_that_is_down(void **state) {
-    (void) state;
+static void test_nothing_leads_to_a_machine_that_is_down(void **) {
     look_again(0, 1 << 1);
     struct far_seen s = far_ask(f.task[ASK1], SOCK_STREAM, VIP_WEB, 80, 40);
     assert_int_equal(s.failures, 0);
@@ -76,8 +75,7 @@ static void reroute_network_a(void) {
     assert_int_equal(net_apply_change(f.net[0], &(struct net_change){.rerouted = &view}, NULL), 0);
 }
 
-static void test_routes_of_one_network_change_by_themselves(void **state) {
-    (void) state;
+static void test_routes_of_one_network_change_by_themselves(void **) {
     Orlop__ViewNetwork *a = f.view[0]->networks.v[0];
     int server;
     char c;
@@ -104,8 +102,7 @@ static void test_routes_of_one_network_change_by_themselves(void **state) {
 }
 
 /* Who had a connection to it hears that it is over, and datagrams find another task. */
-static void test_clients_of_a_lost_machine_do_not_wait(void **state) {
-    (void) state;
+static void test_clients_of_a_lost_machine_do_not_wait(void **) {
     int server = -1, client = -1, task = -1;
     while (task != WEB2) {
         if (client >= 0) close(client);
@@ -135,8 +132,7 @@ static void test_clients_of_a_lost_machine_do_not_wait(void **state) {
 }
 
 /* It is on its way out, on a machine that is well. */
-static void test_datagrams_leave_a_task_that_leaves(void **state) {
-    (void) state;
+static void test_datagrams_leave_a_task_that_leaves(void **) {
     auto_fd int datagrams = -1;
     for (int task = -1; task != WEB2;) {
         fd_close(&datagrams);
@@ -159,8 +155,7 @@ static void test_datagrams_leave_a_task_that_leaves(void **state) {
     close(server);
 }
 
-static void test_connections_outlive_the_agents_restart(void **state) {
-    (void) state;
+static void test_connections_outlive_the_agents_restart(void **) {
     int server[3];
     int client[3] = {connect_web(f.task[ASK1], far_tasks[WEB2].address, 80, &server[0]),
                      connect_web(f.outside, MACHINE(0), 8083, &server[1]),
@@ -185,8 +180,7 @@ static void test_connections_outlive_the_agents_restart(void **state) {
 
 /* --- alone --- */
 
-static void test_alone_there_is_nothing_of_it(void **state) {
-    (void) state;
+static void test_alone_there_is_nothing_of_it(void **) {
     assert_true(ip_says(0, links, "olx0"));
     f.view[0]->own = (struct net_own){0};
     far_apply(0);
@@ -216,8 +210,7 @@ static void assert_restored(const char *what) {
     assert_int_equal(s.failures, 0);
 }
 
-static void test_what_others_remove_is_restored(void **state) {
-    (void) state;
+static void test_what_others_remove_is_restored(void **) {
     world_enter(f.machine[0]);
     world_delete_link("olx0");
     assert_restored("device olx0");
@@ -230,8 +223,7 @@ static void test_what_others_remove_is_restored(void **state) {
 }
 
 /* Two says that its address is a gateway's, by which the kernel takes no route. */
-static void test_a_machine_with_a_useless_address_cuts_off_no_other(void **state) {
-    (void) state;
+static void test_a_machine_with_a_useless_address_cuts_off_no_other(void **) {
     for (int known = 1; known >= 0; known--) { /* as a change, and after one that has failed */
         view_free(f.view[0]);
         f.view[0] = far_view(0, 1 << 2 | (unsigned) known << 1);

@@ -36,8 +36,7 @@ static int segment(uint32_t to) {
     return size;
 }
 
-static void test_tasks_and_clients_see_no_difference(void **state) {
-    (void) state;
+static void test_tasks_and_clients_see_no_difference(void **) {
     assert_all_web(f.task[ASK1], SOCK_STREAM, VIP_WEB, 80, far_tasks[ASK1].address);
     move(7);
     const int types[] = {SOCK_STREAM, SOCK_DGRAM};
@@ -56,8 +55,7 @@ static void test_tasks_and_clients_see_no_difference(void **state) {
 }
 
 /* As health checks, and the proxy for a machine's own loopback. */
-static void test_a_machine_itself_reaches_tasks_elsewhere(void **state) {
-    (void) state;
+static void test_a_machine_itself_reaches_tasks_elsewhere(void **) {
     move(7);
     struct far_seen s = far_ask(f.machine[0], SOCK_STREAM, far_tasks[WEB2].address, 80, 2);
     assert_int_equal(s.count[WEB2], 2);
@@ -66,8 +64,7 @@ static void test_a_machine_itself_reaches_tasks_elsewhere(void **state) {
     assert_all_web(f.machine[0], SOCK_STREAM, MACHINE(1), 8080, 0); /* some are at home here */
 }
 
-static void test_who_is_reached_otherwise_is_named(void **state) {
-    (void) state;
+static void test_who_is_reached_otherwise_is_named(void **) {
     move(3);
     assert_non_null(strstr(f.said, "all nodes must use the same family"));
     struct far_seen s = far_ask(f.task[ASK1], SOCK_STREAM, far_tasks[WEB2].address, 80, 2);

@@ -62,8 +62,7 @@ static void use_ipv6(void) {
     f.six = 0;
 }
 
-static void test_the_kernel_responds_to_probes(void **state) {
-    (void) state;
+static void test_the_kernel_responds_to_probes(void **) {
     expect_probe_response(0, 1);
     expect_response(0, 1, PROBE_ACCEPTS_ACK);
     use_ipv6();
@@ -71,8 +70,7 @@ static void test_the_kernel_responds_to_probes(void **state) {
     expect_response(0, 1, PROBE_ACCEPTS_ACK);
 }
 
-static void test_reconnect_restores_a_forwarding_entry(void **state) {
-    (void) state;
+static void test_reconnect_restores_a_forwarding_entry(void **) {
     run(f.machine[0], "bridge fdb del 02:4f:58:00:00:02 dev olx0");
     net_reconnect_peer(f.net[0], 2, false);
     expect_probe_response(0, 1);
@@ -176,13 +174,11 @@ static void check_no_cleartext(void) {
     }
 }
 
-static void test_no_cleartext_over_ipv4(void **state) {
-    (void) state;
+static void test_no_cleartext_over_ipv4(void **) {
     check_no_cleartext();
 }
 
-static void test_no_cleartext_over_ipv6(void **state) {
-    (void) state;
+static void test_no_cleartext_over_ipv6(void **) {
     use_ipv6();
     check_no_cleartext();
 }
@@ -198,8 +194,7 @@ static void apply_with_nat(int machine, struct node_nat nat) {
 }
 
 /* Both have one private address. The public address of machine two is wrong, so machine one must learn it. */
-static void test_equal_addresses_and_a_learned_endpoint(void **state) {
-    (void) state;
+static void test_equal_addresses_and_a_learned_endpoint(void **) {
     const uint32_t private = IP(192, 168, 1, 5);
     const struct node_nat nat[] = {{MACHINE(0), 7672, true}, {OUTSIDE, 7672, true}};
     Orlop__NodeNat messages[2];

@@ -27,8 +27,7 @@ static int mss(int from, uint32_t to) {
     return bytes;
 }
 
-static void test_frames_are_sealed_where_both_can(void **state) {
-    (void) state;
+static void test_frames_are_sealed_where_both_can(void **) {
     struct far_seen s = far_ask(f.task[ASK1], SOCK_STREAM, VIP_WEB, 80, 60);
     assert_int_equal(s.failures, 0);
     assert_true(s.count[WEB1] > 0 && s.count[WEB2] > 0 && s.count[WEB3] > 0);
@@ -46,8 +45,7 @@ static void test_frames_are_sealed_where_both_can(void **state) {
     assert_true(far_frame_arrives(f.machine[2], 3, OUTSIDE));
 }
 
-static void test_the_key_is_made_once_and_kept_closed(void **state) {
-    (void) state;
+static void test_the_key_is_made_once_and_kept_closed(void **) {
     struct stat st;
     uint8_t key[NET_KEY_BYTES];
     assert_int_equal(stat(f.key_path[0], &st), 0);
@@ -107,8 +105,7 @@ static struct handshakes handshakes(void) {
 }
 
 /* A new handshake is some milliseconds, or seconds, in which nobody hears the others. */
-static void test_secrets_outlive_a_new_agent(void **state) {
-    (void) state;
+static void test_secrets_outlive_a_new_agent(void **) {
     struct far_seen s = far_ask(f.task[ASK1], SOCK_STREAM, far_tasks[WEB2].address, 80, 3);
     assert_int_equal(s.failures, 0);
     struct handshakes before = handshakes();
@@ -124,8 +121,7 @@ static void test_secrets_outlive_a_new_agent(void **state) {
 }
 
 /* The kernel takes any other bytes for a new key each time. */
-static void test_a_key_has_the_bits_that_the_kernel_sets(void **state) {
-    (void) state;
+static void test_a_key_has_the_bits_that_the_kernel_sets(void **) {
     uint8_t key[NET_KEY_BYTES], same[NET_KEY_BYTES];
     memset(key, 0xff, sizeof key);
     wireguard__clamp_private_key(key);

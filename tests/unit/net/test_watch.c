@@ -15,8 +15,7 @@
 
 enum { OWN = 4711, OTHER = 4712, POOL = 0x0a500000 };
 
-static bool in_pool(const void *arg, uint32_t subnet, uint32_t prefix_len) {
-    (void) arg;
+static bool in_pool(const void *, uint32_t subnet, uint32_t prefix_len) {
     return prefix_len >= 8 && (subnet ^ POOL) >> (32 - (prefix_len < 12 ? prefix_len : 12)) == 0;
 }
 
@@ -34,15 +33,13 @@ static struct watch_events address_gone(uint32_t port) {
 }
 
 /* With an address its routes go, and nobody tells. Those of gateways have none, and go with each app. */
-static void test_own_addresses_say_nothing_of_the_overlay(void **state) {
-    (void) state;
+static void test_own_addresses_say_nothing_of_the_overlay(void **) {
     assert_false(address_gone(OWN).overlay);
     assert_true(address_gone(OTHER).overlay);
     assert_true(address_gone(0).overlay);
 }
 
-static void test_routes_of_the_host_into_the_pool_count(void **state) {
-    (void) state;
+static void test_routes_of_the_host_into_the_pool_count(void **) {
     static const struct {
         const char *name;
         uint32_t subnet;

@@ -21,15 +21,14 @@ static void expect_public(const char *text, bool wanted) {
         fail_msg("%s is misclassified", text);
 }
 
-static void test_metadata_addresses_are_not_public(void **state) {
+static void test_metadata_addresses_are_not_public(void **) {
     static const char *const addresses[] = {
         "169.254.169.254", "169.254.170.2", "100.100.100.200",        "168.63.129.16",
         "192.0.0.192",     "fd00:ec2::254", "::ffff:169.254.169.254", "64:ff9b::a9fe:a9fe"};
-    (void) state;
     for (size_t i = 0; i < array_len(addresses); i++) expect_public(addresses[i], false);
 }
 
-static void test_public_ends_at_the_reserved_ranges(void **state) {
+static void test_public_ends_at_the_reserved_ranges(void **) {
     static const char *const inside[] = {"0.0.0.0",
                                          "10.0.0.0",
                                          "10.255.255.255",
@@ -49,12 +48,11 @@ static void test_public_ends_at_the_reserved_ranges(void **state) {
     static const char *const outside[] = {"9.255.255.255", "11.0.0.0/8",  "172.15.255.255",
                                           "172.32.0.0",    "100.128.0.0", "223.255.255.255",
                                           "2a00::/12"};
-    (void) state;
     for (size_t i = 0; i < array_len(inside); i++) expect_public(inside[i], false);
     for (size_t i = 0; i < array_len(outside); i++) expect_public(outside[i], true);
 }
 
-static void test_invalid_rules_are_explained(void **state) {
+static void test_invalid_rules_are_explained(void **) {
     static const char *const cases[][2] = {{"pubic", "expected public"},
                                            {"443", "expected public"},
                                            {"public,", "rule \"\""},
@@ -74,7 +72,6 @@ static void test_invalid_rules_are_explained(void **state) {
                                            {"public:1/sctp", "tcp or udp"},
                                            {"2001:db8::/32", "brackets"},
                                            {"https://a.test", "URL"}};
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         struct err err = {0};
         if (egress_check(cases[i][0], &err) != -EINVAL || !strstr(err.text, cases[i][1]))
@@ -82,9 +79,8 @@ static void test_invalid_rules_are_explained(void **state) {
     }
 }
 
-static void test_the_number_of_rules_is_bounded(void **state) {
+static void test_the_number_of_rules_is_bounded(void **) {
     struct buf b;
-    (void) state;
     buf_init(&b, EGRESS_POLICY_MAX);
     for (int i = 0; i < EGRESS_RULES_MAX; i++) buf_puts(&b, i ? ",public" : "public");
     assert_int_equal(egress_check(buf_str(&b), NULL), 0);
@@ -93,7 +89,7 @@ static void test_the_number_of_rules_is_bounded(void **state) {
     buf_fini(&b);
 }
 
-static void test_a_service_can_only_narrow(void **state) {
+static void test_a_service_can_only_narrow(void **) {
     static const struct {
         const char *tenant, *service;
         bool narrows;
@@ -120,7 +116,6 @@ static void test_a_service_can_only_narrow(void **state) {
         {"a.test", "11.0.0.1", false},
         {"[::/0]", "10.0.0.1", false},
     };
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         assert_int_equal(egress_check(cases[i].tenant, NULL), 0);
         assert_int_equal(egress_check(cases[i].service, NULL), 0);
@@ -131,12 +126,11 @@ static void test_a_service_can_only_narrow(void **state) {
 }
 
 /* An accepted policy loses no rule when it is read, and lies within itself. */
-static void test_random_policies(void **state) {
+static void test_random_policies(void **) {
     static const char *const parts[] = {"public", "none", "a.test", "*.",  "10.0.0.0", "/8", "[",
                                         "::",     "]",    ":",      ":80", "-",        "90", "/tcp",
                                         ",",      ",",    ".",      " ",   "\xff"};
     unsigned seed = 1, accepted = 0;
-    (void) state;
     for (int i = 0; i < 100000; i++) {
         char text[128] = "", *end = text;
         for (int n = 1 + rand_r(&seed) % 7; n > 0; n--)

@@ -37,8 +37,7 @@ static void close_ends(struct ends *e) {
     fd_close(&e->fds[1]);
 }
 
-static void test_large_frame_arrives_whole(void **state) {
-    (void) state;
+static void test_large_frame_arrives_whole(void **) {
     struct ends e;
     open_ends(&e);
     enum { BYTES = 3 << 20 };
@@ -72,8 +71,7 @@ static void test_large_frame_arrives_whole(void **state) {
     close_ends(&e);
 }
 
-static void test_several_frames_of_one_read(void **state) {
-    (void) state;
+static void test_several_frames_of_one_read(void **) {
     struct ends e;
     open_ends(&e);
     Orlop__GuestUp m = ORLOP__GUEST_UP__INIT, *got = NULL;
@@ -130,8 +128,7 @@ static void test_last_frame_comes_before_a_reset(void **) {
     close_ends(&e);
 }
 
-static void test_frame_too_long_is_refused_by_its_length(void **state) {
-    (void) state;
+static void test_frame_too_long_is_refused_by_its_length(void **) {
     struct err err;
     assert_int_equal(next_of("\xff\xff\xff\x7f", 4, &err), -EMSGSIZE);
     assert_string_equal(err.text, "a frame of 2147483647 bytes, more than 33792");
@@ -140,8 +137,7 @@ static void test_frame_too_long_is_refused_by_its_length(void **state) {
     assert_int_equal(next_of("\x02\x00\x00", 3, &err), 0);
 }
 
-static void test_peer_that_takes_nothing_is_given_up(void **state) {
-    (void) state;
+static void test_peer_that_takes_nothing_is_given_up(void **) {
     struct ends e;
     open_ends(&e);
     static uint8_t bytes[GUEST_DATA_MAX];
@@ -222,8 +218,7 @@ static void run_workload(struct guest_session *s) {
     assert_int_equal(says(s, 0, UP(STARTED)), 0);
 }
 
-static void test_life_of_a_workload_and_an_exec(void **state) {
-    (void) state;
+static void test_life_of_a_workload_and_an_exec(void **) {
     struct guest_session s;
     run_workload(&s);
     assert_int_equal(told(&s, 5, DOWN(EXEC)), 0);
@@ -240,8 +235,7 @@ static void test_life_of_a_workload_and_an_exec(void **state) {
 }
 
 /* Until it knows of a workload. */
-static void test_a_copy_says_hello_again(void **state) {
-    (void) state;
+static void test_a_copy_says_hello_again(void **) {
     struct guest_session s = {0};
     assert_int_equal(says(&s, 0, ORLOP__GUEST_UP__WHAT_HELLO), 0);
     assert_int_equal(told(&s, 0, ORLOP__GUEST_DOWN__WHAT_GREET), 0);
@@ -251,8 +245,7 @@ static void test_a_copy_says_hello_again(void **state) {
     assert_int_equal(told(&s, 0, ORLOP__GUEST_DOWN__WHAT_GREET), -EPROTO);
 }
 
-static void test_guest_that_lies_is_refused(void **state) {
-    (void) state;
+static void test_guest_that_lies_is_refused(void **) {
     struct guest_session s = {0};
     assert_int_equal(says(&s, 0, UP(STARTED)), -EPROTO);
     assert_int_equal(told(&s, 0, DOWN(START)), -EPROTO); /* before hello */
@@ -274,8 +267,7 @@ static void test_guest_that_lies_is_refused(void **state) {
         if (says(&s, lies[i].process, lies[i].what) != -EPROTO) fail_msg("%s", lies[i].name);
 }
 
-static void test_output_beyond_credit_is_refused(void **state) {
-    (void) state;
+static void test_output_beyond_credit_is_refused(void **) {
     struct guest_session s;
     run_workload(&s);
     size_t n = 0;
@@ -286,8 +278,7 @@ static void test_output_beyond_credit_is_refused(void **state) {
     assert_int_equal(says(&s, 0, UP(OUTPUT)), -EPROTO);
 }
 
-static void test_input_waits_for_credit_and_ends_once(void **state) {
-    (void) state;
+static void test_input_waits_for_credit_and_ends_once(void **) {
     struct guest_session s;
     run_workload(&s);
     assert_int_equal(told(&s, 0, DOWN(INPUT)), 0);
@@ -304,8 +295,7 @@ static void test_input_waits_for_credit_and_ends_once(void **state) {
     assert_int_equal(guest_session_check_host_frame(&s, &end, NULL), -EPROTO);
 }
 
-static void test_execs_are_counted_and_never_numbered_again(void **state) {
-    (void) state;
+static void test_execs_are_counted_and_never_numbered_again(void **) {
     struct guest_session s;
     run_workload(&s);
     for (uint64_t i = 1; i < GUEST_PROCESSES_MAX; i++) assert_int_equal(told(&s, i, DOWN(EXEC)), 0);

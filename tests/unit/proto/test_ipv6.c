@@ -10,7 +10,7 @@
 #include "proto/base/mem.h"
 #include "proto/model/ipv6_map.h"
 
-static void test_networks_are_validated(void **state) {
+static void test_networks_are_validated(void **) {
     static struct {
         char ipv4[20], subnet[32], gateway[20], range[20];
         const char *error;
@@ -30,7 +30,6 @@ static void test_networks_are_validated(void **state) {
         {"", "fd00::/64", "", "fd01::/80", "not within fd00"},
         {"", "", "fd00::1", "", "needs an IPv6 subnet"},
     };
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         Orlop__Network n = ORLOP__NETWORK__INIT;
         Orlop__Ipv6Config c = ORLOP__IPV6_CONFIG__INIT;
@@ -46,11 +45,10 @@ static void test_networks_are_validated(void **state) {
 }
 
 /* Running containers and firewall rules depend on these. */
-static void test_pool_addresses_are_stable(void **state) {
+static void test_pool_addresses_are_stable(void **) {
     const struct cidr subnet = ipv6_pool_subnet(0x4f520102), vip = ipv6_vip(0x4f520102, 0x0a600003),
                       node = ipv6_of_node(7);
     char text[CIDR_TEXT_MAX];
-    (void) state;
     assert_string_equal(cidr_text(&subnet, text), IPV6_POOL_PREFIX ":102::/64");
     assert_string_equal(cidr_text(&vip, text), IPV6_POOL_PREFIX ":ffff:0:102:a60:3");
     assert_string_equal(cidr_text(&node, text), IPV6_POOL_PREFIX ":ffff:1::7");
@@ -91,8 +89,7 @@ static void check_round_trips(unsigned prefix_len) {
     ipv6_map_free(m);
 }
 
-static void test_addresses_translate_both_ways_at_every_prefix_length(void **state) {
-    (void) state;
+static void test_addresses_translate_both_ways_at_every_prefix_length(void **) {
     for (unsigned prefix_len = 16; prefix_len <= 120; prefix_len++) check_round_trips(prefix_len);
 }
 

@@ -23,8 +23,7 @@ static void reach(struct host_subnets *r, const char *const *cidrs) {
     }
 }
 
-static void test_what_lies_in_one_site_is_one_entry(void **state) {
-    (void) state;
+static void test_what_lies_in_one_site_is_one_entry(void **) {
     static const struct {
         const char *added[8], *expected[8];
     } cases[] = {
@@ -49,8 +48,7 @@ static void test_what_lies_in_one_site_is_one_entry(void **state) {
     }
 }
 
-static void test_there_is_room_for_all_sites_there_are(void **state) {
-    (void) state;
+static void test_there_is_room_for_all_sites_there_are(void **) {
     struct host_subnets r = {0};
     for (size_t i = 0; i < HOST_SUBNETS_RANGES; i++)
         for (uint32_t k = 0; k < 1u << (16 - host_subnets_ranges[i].prefix_len); k++)
@@ -62,8 +60,7 @@ static void test_there_is_room_for_all_sites_there_are(void **state) {
     assert_int_equal(p.networks, POOLS_FIXED.networks);
 }
 
-static void test_pools_are_where_nobody_is_reached(void **state) {
-    (void) state;
+static void test_pools_are_where_nobody_is_reached(void **) {
     static const struct {
         const char *name, *reached[8], *networks, *vips;
     } cases[] = {
@@ -97,8 +94,7 @@ static void test_pools_are_where_nobody_is_reached(void **state) {
     }
 }
 
-static void test_what_people_say(void **state) {
-    (void) state;
+static void test_what_people_say(void **) {
     static const struct {
         const char *networks, *vips, *got_networks, *got_vips, *error;
     } cases[] = {
@@ -136,8 +132,7 @@ static void test_what_people_say(void **state) {
     }
 }
 
-static void test_who_is_met_is_told(void **state) {
-    (void) state;
+static void test_who_is_met_is_told(void **) {
     const struct pools p = POOLS_FIXED;
     char text[POOLS_TEXT_MAX];
     struct host_subnets r;

@@ -78,8 +78,7 @@ static void expect_key(EVP_PKEY *key, enum key_form form, const char *refusal) {
     EVP_PKEY_free(key);
 }
 
-static void test_usual_keys_are_read_in_both_forms(void **state) {
-    (void) state;
+static void test_usual_keys_are_read_in_both_forms(void **) {
     for (enum key_form form = FORM_PKCS8; form <= FORM_OLD; form++) {
         expect_key(EVP_EC_gen("P-256"), form, "");
         expect_key(made_up_rsa(2048, ""), form, "");
@@ -90,11 +89,10 @@ static void test_usual_keys_are_read_in_both_forms(void **state) {
                "the key is neither RSA nor ECDSA");
 }
 
-static void test_no_number_of_a_key_is_large(void **state) {
+static void test_no_number_of_a_key_is_large(void **) {
     static const char *const names[] = {OSSL_PKEY_PARAM_RSA_N, OSSL_PKEY_PARAM_RSA_E,
                                         OSSL_PKEY_PARAM_RSA_D, OSSL_PKEY_PARAM_RSA_FACTOR1,
                                         OSSL_PKEY_PARAM_RSA_EXPONENT2};
-    (void) state;
     for (size_t i = 0; i < array_len(names); i++) {
         EVP_PKEY *key = made_up_rsa(2048, names[i]);
         if (key)
@@ -102,9 +100,8 @@ static void test_no_number_of_a_key_is_large(void **state) {
     }
 }
 
-static void test_only_the_curves_of_the_web_are_taken(void **state) {
+static void test_only_the_curves_of_the_web_are_taken(void **) {
     static const char *const others[] = {"secp256k1", "brainpoolP256r1"};
-    (void) state;
     expect_key(EVP_EC_gen("P-384"), FORM_PKCS8, "");
     expect_key(EVP_EC_gen("P-521"), FORM_PKCS8, "");
     for (size_t i = 0; i < array_len(others); i++) {
@@ -131,10 +128,9 @@ static void expect_refusal(BIO *in, const char *refusal) {
 }
 
 /* This one is P-256 and harmless, but to find that out is what may take long. */
-static void test_a_curve_that_is_spelled_out_is_not_read(void **state) {
+static void test_a_curve_that_is_spelled_out_is_not_read(void **) {
     auto_key EVP_PKEY *key = EVP_EC_gen("P-256");
     BIO *out = BIO_new(BIO_s_mem());
-    (void) state;
     write_certificate(out, key);
     spell_out_curve(key);
     assert_true(PEM_write_bio_PrivateKey(out, key, NULL, NULL, 0, NULL, NULL));
@@ -142,10 +138,9 @@ static void test_a_curve_that_is_spelled_out_is_not_read(void **state) {
     expect_key(steal_ptr(&key), FORM_PKCS8, "no PEM certificate found");
 }
 
-static void test_a_chain_is_short(void **state) {
+static void test_a_chain_is_short(void **) {
     auto_key EVP_PKEY *key = EVP_EC_gen("P-256");
     BIO *out = BIO_new(BIO_s_mem());
-    (void) state;
     for (int i = 0; i < 11; i++) write_certificate(out, key);
     assert_true(PEM_write_bio_PrivateKey(out, key, NULL, NULL, 0, NULL, NULL));
     expect_refusal(out, "a chain has at most 10 certificates");

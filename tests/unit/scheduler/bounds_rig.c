@@ -10,14 +10,12 @@
 static uint8_t client[16] = {1};
 struct state state;
 
-int setup(void **unused) {
-    (void) unused;
+int setup(void **) {
     state_init(&state);
     return 0;
 }
 
-int teardown(void **unused) {
-    (void) unused;
+int teardown(void **) {
     state_fini(&state);
     return 0;
 }

@@ -20,7 +20,7 @@ enum { BEAT_MS = 1000 };
 static void up(struct fake_node *n, Orlop__AgentUp *m) {
     m->inc = n->inc;
     m->session = n->number;
-    if (n->session) (void) !bus_send_pb(n->session, &m->base);
+    if (n->session) (void) bus_send_pb(n->session, &m->base);
 }
 
 static void session_send_hello(struct fake_node *n) {
@@ -83,10 +83,9 @@ static void take_wanted(struct fake_node *n, const Orlop__Wanted *w) {
     n->synced = true;
 }
 
-static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+static void on_data(void *ctx, struct bus_stream *, const uint8_t *body, size_t len) {
     struct fake_node *n = ctx;
     struct arena a;
-    (void) s;
     arena_init(&a, 1 << 20);
     const Orlop__AgentDown *m = arena_unpack(&a, &orlop__agent_down__descriptor, body, len);
     if (m && m->what_case == ORLOP__AGENT_DOWN__WHAT_WELCOME) {
@@ -102,9 +101,8 @@ static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t
 static void begin(struct fake_node *n);
 
 /* It begins anew, as a real one. */
-static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+static void on_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct fake_node *n = ctx;
-    (void) s;
     n->session = NULL;
     if (err->code == -EAGAIN)
         begin(n);
@@ -142,12 +140,11 @@ static void note_pull(struct fake_node *n, const uint8_t *body, size_t len) {
     arena_fini(&a);
 }
 
-static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint32_t method,
+static void on_request(void *ctx, struct bus_conn *, struct bus_stream *s, uint32_t method,
                        const uint8_t *body, size_t len) {
     struct fake_node *n = ctx;
     Orlop__ImageInfo image = ORLOP__IMAGE_INFO__INIT;
     const Orlop__Empty done = ORLOP__EMPTY__INIT;
-    (void) c;
     n->asked++;
     if (method == ORLOP__METHOD__IMAGE_PULL) note_pull(n, body, len);
     if (method == ORLOP__METHOD__USAGE_HISTORY) note_history(n, body, len);

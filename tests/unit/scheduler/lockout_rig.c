@@ -62,9 +62,8 @@ void read_key(const struct members *w, uint8_t ret[static SEAL_KEY_LEN]) {
     memcpy(ret, text, n);
 }
 
-void first_answer(void *ctx, struct bus_stream *stream, const struct err *err) {
+void first_answer(void *ctx, struct bus_stream *, const struct err *err) {
     struct err *ret = ctx;
-    (void) stream;
     *ret = *err;
     if (!ret->code) ret->code = 1;
 }

@@ -24,8 +24,7 @@ void bus_stream_accept(struct bus_stream *s, const struct bus_stream_ops *ops, v
     s->ops = ops;
     s->ctx = ctx;
 }
-void bus_stream_urgent(struct bus_stream *s) {
-    (void) s;
+void bus_stream_urgent(struct bus_stream *) {
 }
 int bus_send(struct bus_stream *s, const void *body, size_t len) {
     if (s->full) return -EAGAIN;
@@ -44,9 +43,8 @@ int bus_send(struct bus_stream *s, const void *body, size_t len) {
     orlop__agent_down__free_unpacked(m, NULL);
     return 0;
 }
-int bus_request_pb(struct bus_conn *c, uint32_t method, const ProtobufCMessage *m,
+int bus_request_pb(struct bus_conn *, uint32_t, const ProtobufCMessage *,
                    const struct bus_stream_ops *ops, void *ctx, struct bus_stream **ret) {
-    (void) c, (void) method, (void) m;
     f.asked = (struct bus_stream){.ops = ops, .ctx = ctx};
     *ret = &f.asked;
     return 0;
@@ -57,23 +55,20 @@ void bus_cancel(struct bus_stream *s) {
 size_t bus_conn_queued(const struct bus_conn *c) {
     return c->queued;
 }
-void bus_end(struct bus_stream *s) {
-    (void) s;
+void bus_end(struct bus_stream *) {
 }
 void bus_fail(struct bus_stream *s, int code, const char *fmt, ...) {
     (void) fmt;
     s->failed = code;
 }
-int sched_propose(struct sched *s, Orlop__Entry *const *entries, size_t n, sched_cb cb, void *ctx) {
-    (void) s;
+int sched_propose(struct sched *, Orlop__Entry *const *entries, size_t n, sched_cb cb, void *ctx) {
     for (size_t i = 0; i < n; i++) f.proposed[entries[i]->what_case]++;
     f.raised = cb;
     f.raised_ctx = ctx;
     return 0;
 }
-int sched_propose_one(struct sched *s, Orlop__Entry__WhatCase what, void *body, sched_cb cb,
+int sched_propose_one(struct sched *, Orlop__Entry__WhatCase what, void *body, sched_cb cb,
                       void *ctx) {
-    (void) s;
     f.proposed[what]++;
     if (f.applies) apply_one(what, body);
     if (what == ORLOP__ENTRY__WHAT_NODE_UP && f.takes_up) {
@@ -95,51 +90,41 @@ int sched_propose_one(struct sched *s, Orlop__Entry__WhatCase what, void *body, 
 int64_t sched_now_ms(struct sched *s) {
     return s->state.now_ms;
 }
-void events_note(struct events *e, const struct change *c) {
-    (void) e;
+void events_note(struct events *, const struct change *c) {
     fail_msg("an event of kind %d", (int) c->kind);
 }
-void events_repeat(struct events *e, const struct change *c) {
-    (void) e;
+void events_repeat(struct events *, const struct change *c) {
     assert_int_equal(c->kind, CHANGE_TENANT_LIMIT);
     f.events++;
 }
-void sched_acks_changed(struct sched *s) {
-    (void) s;
+void sched_acks_changed(struct sched *) {
 }
-void sched__wake_loop(struct sched *s) {
-    (void) s;
+void sched__wake_loop(struct sched *) {
 }
-int store_confirm_leadership(struct store *s, void (*cb)(void *ctx, int status), void *ctx) {
-    (void) s;
+int store_confirm_leadership(struct store *, void (*cb)(void *ctx, int status), void *ctx) {
     f.confirmed = cb;
     f.confirmed_ctx = ctx;
     return f.confirms ? 0 : -EAGAIN;
 }
-struct host_ip bus_conn_peer_ip(const struct bus_conn *c) {
-    (void) c;
+struct host_ip bus_conn_peer_ip(const struct bus_conn *) {
     return (struct host_ip){0};
 }
-enum view_news view_news(const struct state *s, const struct node *n, uint64_t since) {
-    (void) s, (void) since;
+enum view_news view_news(const struct state *, const struct node *n, uint64_t) {
     return n == f.own ? VIEW_NEWS_OWN : f.news;
 }
-int view_build(const struct view_request *r, struct list *parts, bool *ret_any) {
+int view_build(const struct view_request *, struct list *parts, bool *ret_any) {
     struct view_part *p = f.news ? mem_zalloc(sizeof *p) : NULL;
-    (void) r;
     if (p) list_add_tail(parts, &p->link);
     *ret_any = p != NULL;
     return 0;
 }
-void view_shared_fini(struct view_shared *v) {
-    (void) v;
+void view_shared_fini(struct view_shared *) {
 }
 void view_free_parts(struct list *parts) {
     list_each_safe (it, parts) mem_free(list_entry(it, struct view_part, link));
 }
 
-int setup(void **state) {
-    (void) state;
+int setup(void **) {
     memset(&f, 0, sizeof f);
     state_init(&f.sched.state);
     orlop__inventory__init(&f.says);
@@ -149,8 +134,7 @@ int setup(void **state) {
     return agents_new(&f.sched, &f.agents);
 }
 
-int teardown(void **state) {
-    (void) state;
+int teardown(void **) {
     agents_close(f.agents);
     (void) uv_run(&f.loop, UV_RUN_NOWAIT);
     agents_free(f.agents);

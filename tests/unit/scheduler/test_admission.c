@@ -43,8 +43,7 @@ void __wrap_bus_stream_accept(struct bus_stream *s, const struct bus_stream_ops 
     s->ctx = ctx;
 }
 
-int __wrap_bus_send(struct bus_stream *s, const void *body, size_t len) {
-    (void) s, (void) body, (void) len;
+int __wrap_bus_send(struct bus_stream *, const void *, size_t) {
     return 0;
 }
 
@@ -108,9 +107,8 @@ static struct bus_stream *up(char *tenant, char *app) {
 }
 
 /* Tenant acme has room for two apps. */
-static int setup(void **state) {
+static int setup(void **) {
     static const struct paths paths;
-    (void) state;
     n_streams = n_finished = 0;
     snprintf(dir, sizeof dir, "/tmp/orlop-test-admission-XXXXXX");
     assert_non_null(mkdtemp(dir));
@@ -121,12 +119,10 @@ static int setup(void **state) {
     return result(set_quota("acme", 4));
 }
 
-static void on_store_closed(void *ctx) {
-    (void) ctx;
+static void on_store_closed(void *) {
 }
 
-static int teardown(void **state) {
-    (void) state;
+static int teardown(void **) {
     for (unsigned i = 0; i < n_streams; i++) disconnect(&streams[i]);
     sched_close(&sched);
     store_close(sched.store, on_store_closed, NULL);
@@ -146,37 +142,32 @@ static bool race_for_quota(void) {
     return state_client(&sched.state, c->client) != NULL;
 }
 
-static void test_the_leader_refuses_concurrent_writes(void **state) {
-    (void) state;
+static void test_the_leader_refuses_concurrent_writes(void **) {
     assert_false(race_for_quota());
 }
 
-static void test_a_waiting_write_sees_a_lowered_quota(void **state) {
-    (void) state;
+static void test_a_waiting_write_sees_a_lowered_quota(void **) {
     struct bus_stream *a = up("acme", "aa"), *b = up("acme", "bb");
     assert_int_equal(result(set_quota("acme", 2)), 0);
     assert_int_equal(result(a), 0);
     assert_int_equal(result(b), -EDQUOT);
 }
 
-static void test_tenants_take_turns(void **state) {
-    (void) state;
+static void test_tenants_take_turns(void **) {
     assert_int_equal(result(set_quota("globex", 2)), 0);
     struct bus_stream *a = up("acme", "aa"), *b = up("acme", "bb"), *c = up("globex", "cc");
     assert_int_equal(result(b), 0);
     assert_true(a->finished < c->finished && c->finished < b->finished);
 }
 
-static void test_a_write_is_dropped_with_its_client(void **state) {
-    (void) state;
+static void test_a_write_is_dropped_with_its_client(void **) {
     disconnect(up("acme", "aa"));
     assert_int_equal(result(up("acme", "bb")), 0);
     assert_null(state_app(&sched.state, "acme@aa"));
 }
 
-static void test_a_write_does_not_outlive_its_tenant(void **state) {
+static void test_a_write_does_not_outlive_its_tenant(void **) {
     Orlop__TenantRemoveRequest r = ORLOP__TENANT_REMOVE_REQUEST__INIT;
-    (void) state;
     assert_int_equal(result(set_quota("globex", 2)), 0);
     up("globex", "aa");
     struct bus_stream *late = up("acme", "bb"), *admin = new_client();
@@ -187,8 +178,7 @@ static void test_a_write_does_not_outlive_its_tenant(void **state) {
     assert_int_equal(result(late), -EAGAIN);
 }
 
-static void test_a_former_leader_admits_nothing(void **state) {
-    (void) state;
+static void test_a_former_leader_admits_nothing(void **) {
     struct bus_stream *a = up("acme", "aa"), *retry = new_client();
     sched_store_ops.leading(&sched, false, sched.term);
     assert_int_equal(result(a), -EAGAIN);

@@ -27,8 +27,7 @@ static void add_unknown(ProtobufCMessage *m, ProtobufCMessageUnknownField *field
     m->n_unknown_fields = MANY;
 }
 
-static void test_a_secret_with_too_many_labels_is_refused(void **unused) {
-    (void) unused;
+static void test_a_secret_with_too_many_labels_is_refused(void **) {
     struct err err = {0};
     Orlop__KeyValue label = ORLOP__KEY_VALUE__INIT;
     auto_free Orlop__KeyValue **labels = mem_array(MANY, sizeof *labels);
@@ -53,8 +52,7 @@ static void test_a_secret_with_too_many_labels_is_refused(void **unused) {
     assert_non_null(secret_store_find(&state, "", false, "key"));
 }
 
-static void test_a_secret_has_no_fields_that_are_not_known(void **unused) {
-    (void) unused;
+static void test_a_secret_has_no_fields_that_are_not_known(void **) {
     auto_free ProtobufCMessageUnknownField *fields = mem_array(MANY, sizeof *fields);
     Orlop__KeyValue label = ORLOP__KEY_VALUE__INIT, *labels = &label;
     Orlop__StoredContent c = ORLOP__STORED_CONTENT__INIT;
@@ -72,8 +70,7 @@ static void test_a_secret_has_no_fields_that_are_not_known(void **unused) {
     assert_int_equal(apply_one(ORLOP__ENTRY__WHAT_CONTENT_CREATE, &r).code, 0);
 }
 
-static void test_logins_that_are_too_large_change_nothing(void **unused) {
-    (void) unused;
+static void test_logins_that_are_too_large_change_nothing(void **) {
     auto_free ProtobufCMessageUnknownField *fields = mem_array(MANY, sizeof *fields);
     Orlop__RegistryLogin l = ORLOP__REGISTRY_LOGIN__INIT, *logins = &l;
     Orlop__Service web = ORLOP__SERVICE__INIT, *services = &web;
@@ -120,8 +117,7 @@ static void test_logins_that_are_too_large_change_nothing(void **unused) {
     assert_int_equal(apply_one(ORLOP__ENTRY__WHAT_APP_RUN, &run).code, 0);
 }
 
-static void test_the_name_of_an_image_that_is_too_large_leaves_the_old_one(void **unused) {
-    (void) unused;
+static void test_the_name_of_an_image_that_is_too_large_leaves_the_old_one(void **) {
     auto_free ProtobufCMessageUnknownField *fields = mem_array(MANY, sizeof *fields);
     Orlop__ImageName m = ORLOP__IMAGE_NAME__INIT;
     m.name = "docker.io/library/web:1";
@@ -153,10 +149,9 @@ static struct err make_and_remove(char *tenant) {
 }
 
 /* Where a volume is that nobody remembers, its next container would begin with an empty one. */
-static void test_a_tenant_pushes_out_no_volumes_of_others(void **unused) {
+static void test_a_tenant_pushes_out_no_volumes_of_others(void **) {
     enum { PART = STATE_HOMES_MAX / 8 };
     char name[32];
-    (void) unused;
     state.rules = STATE_VERSION_NEWEST;
     assert_int_equal(locality_record_volume_node(&state, "data", "n1", 0), 0);
     assert_int_equal(locality_record_volume_node(&state, "umbra@data", "n1", 0), 0);
@@ -172,8 +167,7 @@ static void test_a_tenant_pushes_out_no_volumes_of_others(void **unused) {
 }
 
 /* Each is kept from others for two minutes after its end. */
-static void test_a_tenant_does_not_use_up_all_subnets(void **unused) {
-    (void) unused;
+static void test_a_tenant_does_not_use_up_all_subnets(void **) {
     struct err why = {0};
     int n = 0;
     make_tenant("acme");
@@ -189,11 +183,10 @@ static void test_a_tenant_does_not_use_up_all_subnets(void **unused) {
 }
 
 /* Those that their apps have left behind are not asked for. */
-static void test_tenants_leave_networks_by_hand_to_administrators(void **unused) {
+static void test_tenants_leave_networks_by_hand_to_administrators(void **) {
     Orlop__Network def = ORLOP__NETWORK__INIT;
     struct network *n;
     char name[16];
-    (void) unused;
     state.rules = STATE_VERSION_NEWEST;
     assert_int_equal(pools_parse("10.128.0.0/10", "", &state.pools, NULL), 0);
     def.key = def.name = name;
@@ -206,13 +199,12 @@ static void test_tenants_leave_networks_by_hand_to_administrators(void **unused)
     assert_int_equal(make_and_remove("").code, 0);
 }
 
-static void test_a_tenant_does_not_use_up_all_virtual_addresses(void **unused) {
+static void test_a_tenant_does_not_use_up_all_virtual_addresses(void **) {
     enum { SERVICES = 300 };
     static struct large a;
     static Orlop__Service all[SERVICES], *list[SERVICES];
     static char names[SERVICES][32];
     struct err why;
-    (void) unused;
     make_tenant("acme");
     make_large(&a, "a", 1, 0);
     add_links(&a, NETWORKS, "short");
@@ -234,10 +226,9 @@ static void test_a_tenant_does_not_use_up_all_virtual_addresses(void **unused) {
 }
 
 /* The newest revision has it in no network, but it gets an address in each that is made anew. */
-static void test_addresses_of_a_service_that_has_gone_back_count(void **unused) {
+static void test_addresses_of_a_service_that_has_gone_back_count(void **) {
     static struct large a;
     struct err why;
-    (void) unused;
     state.rules = RULES_STORED_RELEASE - 1; /* later versions drop the failed revision */
     state.pools.vips_len = 24;              /* a tenant has 31 */
     make_tenant("acme");
@@ -262,11 +253,10 @@ static void test_addresses_of_a_service_that_has_gone_back_count(void **unused) 
     assert_non_null(strstr(why.text, "would have 40 virtual addresses"));
 }
 
-static void test_a_tenant_has_no_millions_of_short_names(void **unused) {
+static void test_a_tenant_has_no_millions_of_short_names(void **) {
     static struct large a;
     static char *aliases[LIMIT_LIST];
     struct err why;
-    (void) unused;
     make_tenant("acme");
     make_large(&a, "a", 1, 0);
     add_links(&a, NETWORKS, "a");
@@ -285,12 +275,11 @@ static void test_a_tenant_has_no_millions_of_short_names(void **unused) {
 }
 
 /* A scheduler that reads its snapshot has what the others have. */
-static void test_a_snapshot_pushes_out_no_volumes(void **unused) {
+static void test_a_snapshot_pushes_out_no_volumes(void **) {
     enum { VOLUMES = STATE_HOMES_MAX / 8 + 1 };
     auto_free uint8_t *data = NULL;
     size_t len;
     char name[32];
-    (void) unused;
     for (int i = 0; i < VOLUMES; i++) {
         snprintf(name, sizeof name, "acme@v%d", i);
         assert_int_equal(locality_record_volume_node(&state, name, "n1", 0), 0);

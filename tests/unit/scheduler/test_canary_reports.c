@@ -31,18 +31,16 @@ static struct route_node {
 typeof(sched_propose_one) __wrap_sched_propose_one;
 typeof(proxy_reports_poll) __wrap_proxy_reports_poll;
 
-int __wrap_sched_propose_one(struct sched *s, Orlop__Entry__WhatCase what, void *body, sched_cb cb,
-                             void *ctx) {
+int __wrap_sched_propose_one(struct sched *, Orlop__Entry__WhatCase what, void *body, sched_cb,
+                             void *) {
     const Orlop__EntryCanaryVerdict *e = body;
-    (void) s, (void) cb, (void) ctx;
     assert_int_equal(what, ORLOP__ENTRY__WHAT_CANARY_VERDICT);
     proposed = e->promote ? VERDICT_PROMOTE : VERDICT_REVERT;
     return 0;
 }
 
-void __wrap_proxy_reports_poll(struct proxy_reports *r, struct sched *s, uint32_t method,
-                               const ProtobufCMessageDescriptor *response) {
-    (void) r, (void) s, (void) method, (void) response;
+void __wrap_proxy_reports_poll(struct proxy_reports *, struct sched *, uint32_t,
+                               const ProtobufCMessageDescriptor *) {
 }
 
 static void set_route_nodes(void) {
@@ -90,8 +88,7 @@ static int setup(void **state) {
     return 0;
 }
 
-static int teardown(void **state) {
-    (void) state;
+static int teardown(void **) {
     map_fini(&reports.nodes);
     scenario__fini(&sc);
     buf_fini(&trace);
@@ -119,8 +116,7 @@ static enum verdict verdict(void) {
     return proposed;
 }
 
-static void test_every_route_node_must_report(void **state) {
-    (void) state;
+static void test_every_route_node_must_report(void **) {
     assert_int_equal(verdict(), VERDICT_WAIT);
     report(&n2, 100);
     assert_int_equal(verdict(), VERDICT_WAIT);
@@ -128,8 +124,7 @@ static void test_every_route_node_must_report(void **state) {
     assert_int_equal(verdict(), VERDICT_PROMOTE);
 }
 
-static void test_unusable_counts_are_missing(void **state) {
-    (void) state;
+static void test_unusable_counts_are_missing(void **) {
     report(&n2, 100);
     report(&n3, 100);
     n3.report.received_ms = clock_mono_ms() - 60000;
@@ -142,15 +137,13 @@ static void test_unusable_counts_are_missing(void **state) {
     assert_int_equal(verdict(), VERDICT_WAIT);
 }
 
-static void test_partial_counts_can_revert(void **state) {
-    (void) state;
+static void test_partial_counts_can_revert(void **) {
     report(&n2, 100);
     n2.counts.new_errors = 100;
     assert_int_equal(verdict(), VERDICT_REVERT);
 }
 
-static void test_a_down_node_may_have_all_the_traffic(void **state) {
-    (void) state;
+static void test_a_down_node_may_have_all_the_traffic(void **) {
     scenario__lines(&sc, "$ down n3");
     report(&n2, 0);
     assert_int_equal(verdict(), VERDICT_WAIT);
@@ -160,24 +153,21 @@ static void test_a_down_node_may_have_all_the_traffic(void **state) {
     assert_int_equal(verdict(), VERDICT_WAIT);
 }
 
-static void test_a_canary_that_missed_its_share_is_reverted(void **state) {
-    (void) state;
+static void test_a_canary_that_missed_its_share_is_reverted(void **) {
     report(&n2, 1000);
     report(&n3, 0);
     n2.counts.new_requests = 1;
     assert_int_equal(verdict(), VERDICT_REVERT);
 }
 
-static void test_a_canary_that_the_proxies_cannot_reach_is_reverted(void **state) {
-    (void) state;
+static void test_a_canary_that_the_proxies_cannot_reach_is_reverted(void **) {
     report(&n2, 0);
     report(&n3, 0);
     assert_int_equal(verdict(), VERDICT_REVERT);
 }
 
 /* While the counts of n3 are missing, only the early limit applies. */
-static void test_fixed_limits_apply_without_old_replicas(void **state) {
-    (void) state;
+static void test_fixed_limits_apply_without_old_replicas(void **) {
     report(&n2, 100);
     n2.counts.old_requests = 1;
     n2.counts.new_errors = 100;

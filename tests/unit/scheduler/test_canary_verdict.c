@@ -24,8 +24,7 @@ static enum verdict final_verdict(uint64_t new_errors, uint64_t new_requests, ui
     return verdict_decide(&c, true, reason);
 }
 
-static void test_thresholds(void **state) {
-    (void) state;
+static void test_thresholds(void **) {
     assert_int_equal(final_verdict(0, 0, 0, 0), VERDICT_PROMOTE);
     assert_int_equal(final_verdict(4, 8, 0, 1000), VERDICT_PROMOTE);
     assert_int_equal(final_verdict(5, 25, 0, 225), VERDICT_REVERT);
@@ -36,10 +35,9 @@ static void test_thresholds(void **state) {
     assert_int_equal(final_verdict(1ULL << 50, 1ULL << 52, 1ULL << 50, 1ULL << 60), VERDICT_REVERT);
 }
 
-static void test_mostly_failed_requests_are_never_promoted(void **state) {
+static void test_mostly_failed_requests_are_never_promoted(void **) {
     char reason[VERDICT_REASON_MAX];
     Orlop__CanaryCounts c = {.new_requests = 7, .new_errors = 7, .old_requests = 8};
-    (void) state;
     assert_int_equal(verdict_decide(&c, false, reason), VERDICT_WAIT); /* p = 1 / 6435 */
     assert_int_equal(verdict_decide(&c, true, reason), VERDICT_REVERT);
     c.new_requests = c.new_errors = 8;
@@ -51,10 +49,9 @@ static void test_mostly_failed_requests_are_never_promoted(void **state) {
     assert_int_equal(final_verdict(15, 50, 0, 0), VERDICT_REVERT);
 }
 
-static void test_an_unreachable_canary_is_reverted_at_the_end(void **state) {
+static void test_an_unreachable_canary_is_reverted_at_the_end(void **) {
     char reason[VERDICT_REASON_MAX];
     Orlop__CanaryCounts c = {.old_requests = 100, .redispatched = 10};
-    (void) state;
     assert_int_equal(verdict_decide(&c, false, reason), VERDICT_WAIT);
     assert_int_equal(verdict_decide(&c, true, reason), VERDICT_REVERT);
     c.new_requests = 1;
@@ -67,8 +64,7 @@ static bool missed_share(uint64_t new_requests, uint64_t old_requests) {
     return verdict_got_too_few_requests(&c, 10, reason);
 }
 
-static void test_a_canary_must_get_its_share(void **state) {
-    (void) state;
+static void test_a_canary_must_get_its_share(void **) {
     assert_false(missed_share(0, 0));
     assert_false(missed_share(0, 99));
     assert_true(missed_share(0, 100));
@@ -76,10 +72,9 @@ static void test_a_canary_must_get_its_share(void **state) {
     assert_false(missed_share(500, 10000));
 }
 
-static void test_limits_without_an_old_revision(void **state) {
+static void test_limits_without_an_old_revision(void **) {
     char reason[VERDICT_REASON_MAX];
     Orlop__CanaryCounts c = {.new_requests = 100, .new_errors = 10};
-    (void) state;
     assert_int_equal(verdict_decide_without_baseline(&c, true, reason), VERDICT_PROMOTE);
     c.new_errors = 11;
     assert_int_equal(verdict_decide_without_baseline(&c, false, reason), VERDICT_WAIT);
@@ -108,8 +103,7 @@ static unsigned reverted(unsigned new_percent, unsigned old_percent, unsigned se
     return n;
 }
 
-static void test_repeated_looks_rarely_err(void **state) {
-    (void) state;
+static void test_repeated_looks_rarely_err(void **) {
     assert_in_range(reverted(2, 2, 300), 0, 3);
     assert_in_range(reverted(20, 20, 300), 0, 3);
     assert_int_equal(reverted(20, 0, 100), 1000);

@@ -106,7 +106,7 @@ static void test_only_a_private_root_signs_directly(void **state) {
     deploy(*state, public.text, "", key, "the chain is incomplete");
 }
 
-static void test_pasted_pem_reads_like_the_original(void **state) {
+static void test_pasted_pem_reads_like_the_original(void **) {
     static const char *const line_ends[] = {"\n",    "\r\n", "\r",      "\n    ",
                                             " \n\t", "\n\n", ("\n" BOM)};
     struct pem ca = issue("ca", "root", -9, 99, 0, NULL), good = leaf(-1, 90);
@@ -114,7 +114,6 @@ static void test_pasted_pem_reads_like_the_original(void **state) {
     unsigned seed = 1;
     struct site_times times;
     struct buf in, out;
-    (void) state;
     buf_init(&in, ROUTE_PEM_MAX);
     buf_init(&out, ROUTE_PEM_MAX);
     for (int round = 0; round < 50; round++, buf_reset(&in), buf_reset(&out)) {
@@ -135,11 +134,10 @@ static void test_pasted_pem_reads_like_the_original(void **state) {
 }
 
 /* The values of RFC 9773, 4.1. */
-static void test_the_identifier_keeps_the_serial_numbers_leading_zero(void **state) {
+static void test_the_identifier_keeps_the_serial_numbers_leading_zero(void **) {
     char id[ROUTE_CERT_ID_MAX];
     struct pem pem = issue("a.test", "ca", -1, 9, NID_authority_key_identifier,
                            "DER:3016801469885B6B87464041E1B37B847BA0AE2CDE01C8D4");
-    (void) state;
     route_cert_acme_renewal_id(pem.text, strlen(pem.text), id);
     assert_string_equal(id, "aYhba4dGQEHhs3uEe6CuLN4ByNQ.AIdlQyE");
 }
@@ -151,9 +149,8 @@ static int64_t pick(const Orlop__EntryCertificate *c, int64_t start_s, int64_t e
     return renewal_info_pick_renewal_time(c, &result);
 }
 
-static void test_the_renewal_time_is_in_the_window_and_before_expiry(void **state) {
+static void test_the_renewal_time_is_in_the_window_and_before_expiry(void **) {
     Orlop__EntryCertificate c = ORLOP__ENTRY_CERTIFICATE__INIT;
-    (void) state;
     c.pem = bytes_of("pem");
     c.from_unix_s = 1000;
     c.until_unix_s = 2000;
@@ -167,13 +164,12 @@ static void test_the_renewal_time_is_in_the_window_and_before_expiry(void **stat
     assert_int_equal(pick(&c, INT64_MIN, 1500), 0);
 }
 
-static void test_dns_credentials_belong_to_their_provider(void **state) {
+static void test_dns_credentials_belong_to_their_provider(void **) {
     static const char *const invalid[] = {"../A=b\n", "=b\n", "A\n", "A=b\nC", "a=b\n"};
     Orlop__AcmeDns one = ORLOP__ACME_DNS__INIT, two = ORLOP__ACME_DNS__INIT;
     Orlop__Routing stored = ORLOP__ROUTING__INIT, wanted = ORLOP__ROUTING__INIT;
     Orlop__StoredRouting m = ORLOP__STORED_ROUTING__INIT;
     Orlop__RouteSetRequest r = ORLOP__ROUTE_SET_REQUEST__INIT;
-    (void) state;
     one.provider = "one";
     one.domains = (char *[]){"lan.test"};
     one.n_domains = 1;

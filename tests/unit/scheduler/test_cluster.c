@@ -423,9 +423,8 @@ struct waiting {
     struct err err;
 };
 
-static void wait_over(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void wait_over(void *ctx, struct bus_stream *, const struct err *err) {
     struct waiting *x = ctx;
-    (void) stream;
     x->over = true;
     x->err = *err;
 }
@@ -475,9 +474,8 @@ struct upload {
     struct err err;
 };
 
-static void upload_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void upload_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct upload *u = ctx;
-    (void) stream;
     u->over = true;
     u->err = *err;
 }

@@ -34,17 +34,15 @@ static struct {
 /* --- mocks; a stream is its own context --- */
 
 int __wrap_clock_gettime(clockid_t id, struct timespec *ret);
-int __wrap_clock_gettime(clockid_t id, struct timespec *ret) {
-    (void) id;
+int __wrap_clock_gettime(clockid_t, struct timespec *ret) {
     *ret = (struct timespec){.tv_sec = f.now_ms / 1000};
     return 0;
 }
 typeof(local_images_visit) __wrap_local_images_visit;
-int __wrap_local_images_visit(const struct state *s, unsigned kinds, image_holder_visitor *visit,
+int __wrap_local_images_visit(const struct state *, unsigned, image_holder_visitor *visit,
                               void *ctx) {
     const Orlop__App app = ORLOP__APP__INIT;
     const struct task t = {.node = f.nodes, .status.state = ORLOP__TASK_STATE__RUNNING};
-    (void) s, (void) kinds;
     for (size_t i = 0; i < f.n_images; i++) {
         const struct image_holder h = {
             .digest = digests[i], .image = digests[i], .app = &app, .task = &t};
@@ -53,25 +51,21 @@ int __wrap_local_images_visit(const struct state *s, unsigned kinds, image_holde
     return 0;
 }
 struct bus_conn *__wrap_agents_conn(void *agents, const char *node);
-struct bus_conn *__wrap_agents_conn(void *agents, const char *node) {
-    (void) agents;
+struct bus_conn *__wrap_agents_conn(void *, const char *node) {
     return str_eq(node, f.disconnected) ? NULL : (void *) &f;
 }
 typeof(bus_request_pb) __wrap_bus_request_pb;
-int __wrap_bus_request_pb(struct bus_conn *c, uint32_t method, const ProtobufCMessage *m,
+int __wrap_bus_request_pb(struct bus_conn *, uint32_t, const ProtobufCMessage *,
                           const struct bus_stream_ops *ops, void *ctx, struct bus_stream **ret) {
-    (void) c, (void) method, (void) m;
     f.ops = ops;
     *ret = ctx;
     return 0;
 }
 typeof(bus_end) __wrap_bus_end;
-void __wrap_bus_end(struct bus_stream *s) {
-    (void) s;
+void __wrap_bus_end(struct bus_stream *) {
 }
 typeof(bus_stream_accept) __wrap_bus_stream_accept;
-void __wrap_bus_stream_accept(struct bus_stream *s, const struct bus_stream_ops *ops, void *ctx) {
-    (void) s, (void) ops, (void) ctx;
+void __wrap_bus_stream_accept(struct bus_stream *, const struct bus_stream_ops *, void *) {
 }
 typeof(bus_cancel) __wrap_bus_cancel;
 void __wrap_bus_cancel(struct bus_stream *s) {
@@ -117,8 +111,7 @@ static struct tracked_image *start(size_t n_up, size_t n_images) {
     return map_get(&f.copies.images, digests[0]);
 }
 
-static int stop(void **state) {
-    (void) state;
+static int stop(void **) {
     image_copies_clear(&f.copies);
     map_fini(&f.sched.state.nodes);
     return 0;
@@ -126,10 +119,9 @@ static int stop(void **state) {
 
 /* --- tests --- */
 
-static void test_copy_goes_to_a_node_that_could_run_it(void **state) {
+static void test_copy_goes_to_a_node_that_could_run_it(void **) {
     static char arm64[] = "arm64";
     const struct tracked_image *image = start(NODES, 1);
-    (void) state;
     f.nodes[1].up = false;
     f.nodes[2].mode = ORLOP__NODE_MODE__NODE_DRAINING;
     f.inventories[3].arch = arm64;
@@ -140,18 +132,16 @@ static void test_copy_goes_to_a_node_that_could_run_it(void **state) {
     assert_null(image_locations_choose_node(&image->locations, 0));
 }
 
-static void test_after_failures_all_nodes_are_tried(void **state) {
+static void test_after_failures_all_nodes_are_tried(void **) {
     const struct tracked_image *image = start(NODES, 1);
     unsigned tried = 0;
-    (void) state;
     for (unsigned i = 0; i < FAILURES; i++)
         tried |= 1u << (image_locations_choose_node(&image->locations, i) - f.nodes);
     assert_int_equal(tried, (1u << NODES) - 2);
 }
 
-static void test_timeout_frees_the_slot(void **state) {
+static void test_timeout_frees_the_slot(void **) {
     const struct tracked_image *image = start(2, 1);
-    (void) state;
     assert_int_equal(copying_after(IMAGE_COPIES_TIMEOUT_MS), 1);
     assert_int_equal(copying_after(IMAGE_COPIES_SCAN_MS), 0);
     respond(image, 0); /* the periodic check of n0 */
@@ -165,8 +155,7 @@ static void test_timeout_frees_the_slot(void **state) {
     assert_int_equal(copying_after(IMAGE_COPIES_TIMEOUT_MS + IMAGE_COPIES_SCAN_MS), 0);
 }
 
-static void test_unresponsive_node_does_not_block_others(void **state) {
-    (void) state;
+static void test_unresponsive_node_does_not_block_others(void **) {
     start(2, array_len(digests));
     assert_int_equal(copying_after(IMAGE_COPIES_SCAN_MS), IMAGE_COPIES_AT_ONCE);
     f.nodes[1].mode = ORLOP__NODE_MODE__NODE_CORDONED;
@@ -175,18 +164,16 @@ static void test_unresponsive_node_does_not_block_others(void **state) {
     assert_true(image_copies_pending(&f.copies, "3", "n2"));
 }
 
-static void test_drain_makes_another_copy(void **state) {
+static void test_drain_makes_another_copy(void **) {
     const struct tracked_image *image = start(3, 1);
-    (void) state;
     respond(image, 0);
     assert_int_equal(copying_after(IMAGE_COPIES_SCAN_MS), 0);
     f.nodes[0].mode = ORLOP__NODE_MODE__NODE_DRAINING;
     assert_int_equal(copying_after(IMAGE_COPIES_SCAN_MS), 1);
 }
 
-static void test_node_that_returns_empty_gets_a_new_copy(void **state) {
+static void test_node_that_returns_empty_gets_a_new_copy(void **) {
     const struct tracked_image *image = start(2, 1);
-    (void) state;
     respond(image, 0);
     f.nodes[0].up = false;
     assert_int_equal(copying_after(IMAGE_COPIES_SCAN_MS), 0);

@@ -35,32 +35,28 @@ static bool exceeds(const char *steps, uint32_t requests, uint32_t percent) {
     return error_rate_exceeds(&sum, percent, &found);
 }
 
-static void test_threshold(void **state) {
-    (void) state;
+static void test_threshold(void **) {
     assert_false(exceeds("1111111", 10, 10));
     assert_true(exceeds("2222222", 10, 10));
     assert_false(exceeds("2222222", 10, 20));
     assert_false(exceeds("9999999", 9, 100));
 }
 
-static void test_burst_and_recovery(void **state) {
-    (void) state;
+static void test_burst_and_recovery(void **) {
     assert_false(exceeds("9999000", 9, 10));
     assert_true(exceeds("9999900", 9, 10));
     assert_false(exceeds("0009999999999", 9, 10));
 }
 
-static void test_little_traffic(void **state) {
-    (void) state;
+static void test_little_traffic(void **) {
     assert_false(exceeds("", 0, 10));
     assert_false(exceeds("..1", 1, 10));
     assert_true(exceeds("1.....1.....1.....1.....1", 1, 10));
     assert_int_equal(found.requests, 5);
 }
 
-static void test_sum_of_proxies(void **state) {
+static void test_sum_of_proxies(void **) {
     struct error_rate sum = {0};
-    (void) state;
     add(&sum, "1111111", 10, 4);
     add(&sum, "5555555", 10, 5);
     assert_true(error_rate_exceeds(&sum, 10, &found));
@@ -69,8 +65,7 @@ static void test_sum_of_proxies(void **state) {
     assert_false(error_rate_exceeds(&sum, 10, &found));
 }
 
-static void test_implausible_report(void **state) {
-    (void) state;
+static void test_implausible_report(void **) {
     assert_false(exceeds("9999999", 1, 10));
     assert_false(exceeds("..............................99999", 9, 10));
 }

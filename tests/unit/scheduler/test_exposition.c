@@ -16,11 +16,10 @@ static const struct exposition_column columns[] = {
     {"time", NULL, NULL, .at = 1, .suffix = "_count"},
     {0}};
 
-static void test_labels_are_escaped_and_what_is_not_known_has_no_line(void **state) {
+static void test_labels_are_escaped_and_what_is_not_known_has_no_line(void **) {
     struct exposition_table t = {.columns = columns, .n_values = 3};
     struct arena a;
     struct buf b;
-    (void) state;
     arena_init(&a, 1 << 20);
     buf_init(&b, 1 << 20);
     int64_t *v = exposition_add(
@@ -38,14 +37,13 @@ static void test_labels_are_escaped_and_what_is_not_known_has_no_line(void **sta
     arena_fini(&a);
 }
 
-static void test_pieces_have_each_line_once(void **state) {
+static void test_pieces_have_each_line_once(void **) {
     enum { ROWS = 5000 };
     struct exposition_table t = {.columns = columns, .n_values = 3};
     struct exposition_cursor at = {0};
     struct arena a;
     struct buf b;
     size_t lines = 0, pieces = 0;
-    (void) state;
     arena_init(&a, 1 << 20);
     buf_init(&b, EXPOSITION_PIECE + 200);
     for (int i = 0; i < ROWS; i++) {

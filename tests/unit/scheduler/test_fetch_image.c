@@ -48,8 +48,7 @@ const struct feature *const sched_features[SCHED_FEATURES_MAX + 1] = {&images_fe
 
 /* --- the bus --- */
 
-struct bus_conn *agents_conn(const struct agents *a, const char *node) {
-    (void) a;
+struct bus_conn *agents_conn(const struct agents *, const char *node) {
     return str_eq(node, "asker") ? &f.asker : &f.owner;
 }
 struct bus_conn *bus_stream_conn(struct bus_stream *s) {
@@ -64,9 +63,8 @@ void bus_stream_accept(struct bus_stream *s, const struct bus_stream_ops *ops, v
     s->ops = ops;
     s->ctx = ctx;
 }
-int bus_request_pb(struct bus_conn *c, uint32_t method, const ProtobufCMessage *m,
+int bus_request_pb(struct bus_conn *c, uint32_t method, const ProtobufCMessage *,
                    const struct bus_stream_ops *ops, void *ctx, struct bus_stream **ret) {
-    (void) m;
     if (method == ORLOP__METHOD__IMAGE_FETCH && f.fetch_error) return f.fetch_error;
     assert_true(f.n < STREAMS);
     f.streams[f.n] = (struct bus_stream){.conn = c, .ops = ops, .ctx = ctx, .method = method};
@@ -91,9 +89,8 @@ struct node *state_node(const struct state *s, const char *name) {
     return map_get(&s->nodes, name);
 }
 
-bool image_authz_peer_may_fetch(const struct sched *s, const struct bus_conn *c,
+bool image_authz_peer_may_fetch(const struct sched *, const struct bus_conn *c,
                                 const char *digest) {
-    (void) s;
     assert_ptr_equal(c, &f.asker);
     return !f.unneeded && *digest;
 }
@@ -136,8 +133,7 @@ static struct bus_stream *begin(struct sched *s, struct node nodes[static 2]) {
     return &f.streams[1];
 }
 
-static void test_a_node_that_has_the_image_gets_the_request(void **state) {
-    (void) state;
+static void test_a_node_that_has_the_image_gets_the_request(void **) {
     static struct sched s;
     struct node nodes[2] = {0};
     struct bus_stream *asked = begin(&s, nodes);
@@ -149,8 +145,7 @@ static void test_a_node_that_has_the_image_gets_the_request(void **state) {
 }
 
 /* The search is over when the last node has answered: what ends later must not come back to it. */
-static void test_a_node_that_takes_no_more_streams_ends_the_search_once(void **state) {
-    (void) state;
+static void test_a_node_that_takes_no_more_streams_ends_the_search_once(void **) {
     for (int last_first = 0; last_first < 2; last_first++) {
         static struct sched s;
         struct node nodes[2] = {0};
@@ -165,13 +160,11 @@ static void test_a_node_that_takes_no_more_streams_ends_the_search_once(void **s
     }
 }
 
-static void time_is_up(uv_handle_t *h, void *ctx) {
-    (void) ctx;
+static void time_is_up(uv_handle_t *h, void *) {
     if (h->type == UV_TIMER && uv_is_active(h)) ((uv_timer_t *) h)->timer_cb((uv_timer_t *) h);
 }
 
-static void test_a_node_that_is_silent_holds_no_search_for_ever(void **state) {
-    (void) state;
+static void test_a_node_that_is_silent_holds_no_search_for_ever(void **) {
     static struct sched s;
     struct node nodes[2] = {0};
     (void) begin(&s, nodes);
@@ -192,8 +185,7 @@ static int ask_again(struct sched *s) {
 }
 
 /* Each is a question to all nodes. */
-static void test_a_node_has_few_searches_at_once(void **state) {
-    (void) state;
+static void test_a_node_has_few_searches_at_once(void **) {
     static struct sched s;
     struct node nodes[2] = {0};
     (void) begin(&s, nodes);
@@ -208,11 +200,10 @@ static void test_a_node_has_few_searches_at_once(void **state) {
 }
 
 /* Whoever has the keys of a node does not collect the images of others. */
-static void test_a_node_gets_no_image_that_it_does_not_need(void **state) {
+static void test_a_node_gets_no_image_that_it_does_not_need(void **) {
     static char digest[] = "sha256:1";
     static struct sched s;
     Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
-    (void) state;
     memset(&f, 0, sizeof f);
     f.unneeded = true;
     f.n = 1;

@@ -35,8 +35,7 @@ static unsigned searches_of_all_apps;
 typeof(bus_respond_pb) __wrap_bus_respond_pb;
 typeof(volname_user) __wrap_volname_user, __real_volname_user;
 
-void __wrap_bus_respond_pb(struct bus_stream *s, const ProtobufCMessage *m) {
-    (void) s;
+void __wrap_bus_respond_pb(struct bus_stream *, const ProtobufCMessage *m) {
     assert_in_range(protobuf_c_message_get_packed_size(m), 0, BUS_FRAME_MAX);
     response = arena_copy(&responses, m);
 }
@@ -79,8 +78,7 @@ static void expect_round_trip(const struct fixture *f) {
 
 static struct problem_table problems;
 
-static void add_problem(void *ctx, const Orlop__Problem *m, int64_t delay_ms) {
-    (void) ctx;
+static void add_problem(void *, const Orlop__Problem *m, int64_t delay_ms) {
     assert_int_equal(problem_table_add(&problems, m, delay_ms, 0), 0);
 }
 
@@ -105,9 +103,8 @@ static const char *warnings_of_state(const struct fixture *f) {
     return take_warnings();
 }
 
-static void test_a_warning_begins_at_80_percent_of_the_limit_or_of_the_tenants_share(void **state) {
+static void test_a_warning_begins_at_80_percent_of_the_limit_or_of_the_tenants_share(void **) {
     static const struct limit_def def = {"things", "things", "remove some"};
-    (void) state;
     limit_check_shared(&sink, &def, (struct limit_usage){799, 1000}, 599);
     assert_string_equal(take_warnings(), "");
     limit_check_shared(&sink, &def, (struct limit_usage){800, 1000}, 0);
@@ -117,11 +114,10 @@ static void test_a_warning_begins_at_80_percent_of_the_limit_or_of_the_tenants_s
                         "things: all tenants together have 600 of at most 750 things;");
 }
 
-static void test_each_limit_of_a_node_is_a_problem_of_its_own(void **state) {
+static void test_each_limit_of_a_node_is_a_problem_of_its_own(void **) {
     struct limit_usage usage[NODE_LIMIT__COUNT];
     struct problem_cursor at = {0};
     size_t n = 0;
-    (void) state;
     for (size_t i = 0; i < NODE_LIMIT__COUNT; i++) usage[i] = (struct limit_usage){9, 10};
     limits_check_node(&sink, "n1", usage);
     for (const struct problem *p; (p = problem_table_next(&problems, &at)); n++)

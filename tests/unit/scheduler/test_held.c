@@ -49,30 +49,25 @@ void bus_fail(struct bus_stream *s, int code, const char *fmt, ...) {
     (void) fmt;
     s->failed = code;
 }
-bool api__leads(const struct sched *s, struct bus_stream *stream) {
-    (void) s, (void) stream;
+bool api__leads(const struct sched *, struct bus_stream *) {
     return true;
 }
 void sched_add_waiter(struct sched *s, struct sched_waiter *w) {
     list_add_tail(&s->waiting, &w->link);
 }
-void fairness_run_waiter(struct sched *s, struct sched_waiter *w) {
-    (void) s;
+void fairness_run_waiter(struct sched *, struct sched_waiter *w) {
     w->turn(w);
 }
 void sched_drop_waiter(struct sched_waiter *w) {
     list_del(&w->link);
 }
-const struct sched_deleted *sched_deleted(const struct sched *s, const char *app) {
-    (void) s, (void) app;
+const struct sched_deleted *sched_deleted(const struct sched *, const char *) {
     return NULL;
 }
-uint64_t agents_acked_idx(const struct agents *a) {
-    (void) a;
+uint64_t agents_acked_idx(const struct agents *) {
     return 0;
 }
-struct agents_info agents_info_of(const struct agents *a, const char *node) {
-    (void) a, (void) node;
+struct agents_info agents_info_of(const struct agents *, const char *) {
     return f.node;
 }
 void describe_init(struct describe *d, struct sched *s) {
@@ -80,10 +75,9 @@ void describe_init(struct describe *d, struct sched *s) {
     arena_init(&d->arena, 1 << 20);
 }
 const struct feature *const sched_features[SCHED_FEATURES_MAX + 1] = {NULL};
-Orlop__ServiceStatus *describe_service(struct describe *d, const struct service *svc, bool tasks) {
+Orlop__ServiceStatus *describe_service(struct describe *d, const struct service *svc, bool) {
     Orlop__ServiceStatus *m = arena_alloc(&d->arena, sizeof *m);
     static Orlop__TaskInfo task, *one_task = &task;
-    (void) tasks;
     orlop__service_status__init(m);
     m->tasks = &one_task;
     m->service = svc->name;
@@ -94,21 +88,16 @@ Orlop__ServiceStatus *describe_service(struct describe *d, const struct service 
 char *describe_printf(struct describe *d, const char *fmt, ...) {
     return arena_strdup(&d->arena, fmt);
 }
-char *blocker_of_service(struct blockers *b, const struct service *svc,
-                         const Orlop__ServiceStatus *st) {
-    (void) b, (void) svc, (void) st;
+char *blocker_of_service(struct blockers *, const struct service *, const Orlop__ServiceStatus *) {
     return "";
 }
-char *blocker_of_task_node(struct blockers *b, const struct task *t) {
-    (void) b, (void) t;
+char *blocker_of_task_node(struct blockers *, const struct task *) {
     return "";
 }
-void blockers_fini(struct blockers *b) {
-    (void) b;
+void blockers_fini(struct blockers *) {
 }
 
-static int setup(void **state) {
-    (void) state;
+static int setup(void **) {
     memset(&f, 0, sizeof f);
     assert_int_equal(uv_loop_init(&f.loop), 0);
     f.sched.loop = &f.loop;
@@ -119,8 +108,7 @@ static int setup(void **state) {
     return 0;
 }
 
-static int teardown(void **state) {
-    (void) state;
+static int teardown(void **) {
     state_fini(&f.sched.state);
     assert_int_equal(uv_run(&f.loop, UV_RUN_DEFAULT), 0);
     return uv_loop_close(&f.loop);
@@ -142,8 +130,7 @@ static void end(struct bus_stream *s) {
 }
 
 /* What is not there has the mark 1, and that stays. */
-static void test_tenants_leave_room_to_wait(void **state) {
-    (void) state;
+static void test_tenants_leave_room_to_wait(void **) {
     static struct bus_stream all[API_WATCHES_MAX], more;
     size_t n = 0, own = shares_one(API_WATCHES_MAX);
     char name[] = "a@x";
@@ -192,8 +179,7 @@ static struct service *add_web(Orlop__Port *port) {
     return svc;
 }
 
-static void test_a_turn_looks_at_an_app_once(void **state) {
-    (void) state;
+static void test_a_turn_looks_at_an_app_once(void **) {
     struct bus_stream s[3], first;
     add_web(NULL);
     assert_int_equal(ask(&first, "shop", 1), 0);
@@ -214,8 +200,7 @@ static void test_a_turn_looks_at_an_app_once(void **state) {
     }
 }
 
-static void test_a_published_service_settles_once_its_node_has_the_endpoints(void **state) {
-    (void) state;
+static void test_a_published_service_settles_once_its_node_has_the_endpoints(void **) {
     struct bus_stream first, watch;
     Orlop__Port port = ORLOP__PORT__INIT;
     struct service *svc = add_web(&port);

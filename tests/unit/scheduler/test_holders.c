@@ -44,9 +44,8 @@ static void end(struct image_sources *h) {
     assert_true(list_empty(&h->all));
 }
 
-static void test_each_new_one_is_a_source_at_once(void **state) {
+static void test_each_new_one_is_a_source_at_once(void **) {
     struct image_sources h;
-    (void) state;
     image_sources_init(&h);
     assert_null(get(&h, "b"));
     (void) row(&h, "a");
@@ -60,10 +59,9 @@ static void test_each_new_one_is_a_source_at_once(void **state) {
 }
 
 /* However many want it at once: nobody gives to more than he can, nor waits for a whole crowd. */
-static void test_a_hundred_get_it_at_once(void **state) {
+static void test_a_hundred_get_it_at_once(void **) {
     struct image_sources h;
     char name[16];
-    (void) state;
     image_sources_init(&h);
     (void) row(&h, "first");
     for (int i = 0; i < NODES; i++) {
@@ -82,10 +80,9 @@ static void test_a_hundred_get_it_at_once(void **state) {
 }
 
 /* B's source is lost: C, who waits for B, cannot help. */
-static void test_nobody_gets_it_from_who_waits_for_him(void **state) {
+static void test_nobody_gets_it_from_who_waits_for_him(void **) {
     struct image_sources h;
     bool busy;
-    (void) state;
     image_sources_init(&h);
     struct holder *a = row(&h, "a");
     (void) get(&h, "b");
@@ -98,10 +95,9 @@ static void test_nobody_gets_it_from_who_waits_for_him(void **state) {
     end(&h);
 }
 
-static void test_who_has_failed_is_asked_last(void **state) {
+static void test_who_has_failed_is_asked_last(void **) {
     struct image_sources h;
     bool busy;
-    (void) state;
     image_sources_init(&h);
     (void) row(&h, "a");
     assert_string_equal(image_sources_choose(&h, "x", "a", 0, &busy)->node, "a");

@@ -23,16 +23,14 @@ static struct incidents chat;
 static struct journal_records records;
 static Orlop__StoredWebhook webhook;
 
-static void on_changed(void *ctx, const char *key, const Orlop__ChatIncident *told) {
-    (void) ctx;
+static void on_changed(void *, const char *key, const Orlop__ChatIncident *told) {
     assert_int_equal(journal_records_stage(&records, key, told ? &told->base : NULL), 0);
     if (!told || !*told->message) return;
     assert_true(strlen(told->message) <= PAYLOAD_TEXT_MAX);
     buf_printf(&sent, "%s|", told->message);
 }
 
-static int setup(void **state) {
-    (void) state;
+static int setup(void **) {
     buf_init(&trace, 1 << 20);
     buf_init(&sent, 1 << 20);
     sc = (struct scenario){.out = &trace, .acks = true, .now_ms = 1000000};
@@ -47,8 +45,7 @@ static int setup(void **state) {
     return 0;
 }
 
-static int teardown(void **state) {
-    (void) state;
+static int teardown(void **) {
     incidents_fini(&chat);
     journal_records_fini(&records);
     problem_table_clear(&table);
@@ -62,10 +59,9 @@ static const struct service *web(void) {
     return state_service(&sc.s, "a", "web");
 }
 
-static void add(void *ctx, const Orlop__Problem *found, int64_t delay_ms) {
+static void add(void *, const Orlop__Problem *found, int64_t delay_ms) {
     char cause[PROBLEM_KEY_MAX];
     Orlop__Problem m = *found;
-    (void) ctx;
     m.cause = (char *) problem_find_cause(&table, &sc.s, found, cause);
     assert_int_equal(problem_table_add(&table, &m, delay_ms, sc.now_ms), 0);
 }
@@ -112,8 +108,7 @@ static void assert_one_message(const char *messages, const char *start) {
         fail_msg("expected %s, got %s", start, messages);
 }
 
-static void test_symptoms_follow_the_root_of_their_service(void **state) {
-    (void) state;
+static void test_symptoms_follow_the_root_of_their_service(void **) {
     find(KIND(UNAVAILABLE) | KIND(ROUTE_ERRORS) | KIND(SNAPSHOT_FAILED));
     assert_string_equal(cause_of("route.errors/a/web/"), "service.unavailable/a/web/");
     find(KIND(UNAVAILABLE) | KIND(ROUTE_ERRORS) | KIND(SNAPSHOT_FAILED) | KIND(OOM_KILLED));
@@ -123,23 +118,20 @@ static void test_symptoms_follow_the_root_of_their_service(void **state) {
     assert_string_equal(cause_of("snapshot.failed/a/web/"), "");
 }
 
-static void test_a_failed_migration_is_one_incident(void **state) {
-    (void) state;
+static void test_a_failed_migration_is_one_incident(void **) {
     find(KIND(JOB_FAILED));
     assert_string_equal(cause_of("job.failed/a/web/"), "");
     find(KIND(JOB_FAILED) | KIND(ROLLOUT_FAILED));
     assert_string_equal(cause_of("job.failed/a/web/"), "rollout.failed/a/web/");
 }
 
-static void test_a_job_that_fails_with_its_apps_node_follows_it(void **state) {
-    (void) state;
+static void test_a_job_that_fails_with_its_apps_node_follows_it(void **) {
     scenario__lines(&sc, "$ down n1");
     find(KIND(NODE_DOWN) | KIND(JOB_FAILED));
     assert_string_equal(cause_of("job.failed/a/web/"), "node.down///n1");
 }
 
-static void test_a_node_explains_no_older_problem_and_stays_the_cause(void **state) {
-    (void) state;
+static void test_a_node_explains_no_older_problem_and_stays_the_cause(void **) {
     find(KIND(CRASH_LOOP));
     scenario__lines(&sc, "$ time +600000\n$ down n1");
     find(KIND(CRASH_LOOP) | KIND(NODE_DOWN) | KIND(SCHEDULER_DOWN) | KIND(ROUTE_ERRORS));
@@ -149,8 +141,7 @@ static void test_a_node_explains_no_older_problem_and_stays_the_cause(void **sta
     assert_string_equal(cause_of("route.errors/a/web/"), "node.down///n1");
 }
 
-static void test_only_a_recent_release_is_suspect(void **state) {
-    (void) state;
+static void test_only_a_recent_release_is_suspect(void **) {
     assert_false(problem_release_is_suspect(web(), sc.now_ms));
     scenario__lines(&sc, "$ service web image=v2\n$ apply a\n$ rest");
     assert_true(problem_release_is_suspect(web(), sc.now_ms));
@@ -159,8 +150,7 @@ static void test_only_a_recent_release_is_suspect(void **state) {
     assert_false(problem_release_is_suspect(web(), sc.now_ms));
 }
 
-static void test_a_first_start_is_no_outage_for_a_while(void **state) {
-    (void) state;
+static void test_a_first_start_is_no_outage_for_a_while(void **) {
     assert_false(problems_is_first_start(web(), sc.now_ms));
     scenario__lines(&sc, "$ service web\n$ apply b\n$ settle");
     const struct service *svc = state_service(&sc.s, "b", "web");
@@ -168,8 +158,7 @@ static void test_a_first_start_is_no_outage_for_a_while(void **state) {
     assert_false(problems_is_first_start(svc, sc.now_ms + PROBLEM_FIRST_START_MS));
 }
 
-static void test_a_lone_problem_reads_like_its_events(void **state) {
-    (void) state;
+static void test_a_lone_problem_reads_like_its_events(void **) {
     assert_one_message(during(1, KIND(DISK_LOW)),
                        "[warning] problem.opened n1: node.disk_low: text\n");
     assert_string_equal(during(2, 0),
@@ -177,9 +166,8 @@ static void test_a_lone_problem_reads_like_its_events(void **state) {
     assert_int_equal(map_len(&chat.by_key), 0);
 }
 
-static void test_one_message_for_each_phase(void **state) {
+static void test_one_message_for_each_phase(void **) {
     const uint64_t node = KIND(NODE_DOWN) | KIND(SCHEDULER_DOWN), rest = KIND(STANDBY_MISSING);
-    (void) state;
     scenario__lines(&sc, "$ down n1");
     assert_string_equal(during(5, KIND(SCHEDULER_DOWN)), "");
     assert_string_equal(during(5, node), "");
@@ -194,17 +182,15 @@ static void test_one_message_for_each_phase(void **state) {
     assert_string_equal(during(60, 0), "[ok] incident resolved (was node.down: text)|");
 }
 
-static void test_a_blocked_failover_is_news(void **state) {
+static void test_a_blocked_failover_is_news(void **) {
     const uint64_t outage = KIND(NODE_DOWN) | KIND(UNAVAILABLE);
-    (void) state;
     scenario__lines(&sc, "$ down n1");
     assert_one_message(during(20, outage), "[critical] outage");
     assert_non_null(strstr(during(20, outage | KIND(FAILOVER_BLOCKED)), "orlop failover -p a web"));
     assert_string_equal(during(60, outage), "");
 }
 
-static void test_the_chat_of_an_app_is_not_told_about_the_node(void **state) {
-    (void) state;
+static void test_the_chat_of_an_app_is_not_told_about_the_node(void **) {
     webhook.app = "a";
     scenario__lines(&sc, "$ down n1");
     assert_one_message(during(20, KIND(NODE_DOWN) | KIND(UNAVAILABLE) | KIND(ROUTE_ERRORS)),
@@ -216,8 +202,7 @@ static void test_the_chat_of_an_app_is_not_told_about_the_node(void **state) {
     assert_true(problem_cause_is_private(&m));
 }
 
-static void test_a_new_chat_gets_only_the_end_of_an_open_problem(void **state) {
-    (void) state;
+static void test_a_new_chat_gets_only_the_end_of_an_open_problem(void **) {
     find(KIND(NODE_DOWN));
     tick(true);
     assert_int_equal(sent.len, 0);
@@ -248,8 +233,7 @@ static const char *change_leader(void) {
     return buf_str(&sent);
 }
 
-static void test_a_new_leader_repeats_only_an_undelivered_message(void **state) {
-    (void) state;
+static void test_a_new_leader_repeats_only_an_undelivered_message(void **) {
     during(1, KIND(DISK_LOW));
     assert_one_message(change_leader(), "[warning] problem.opened n1");
     during(1, KIND(DISK_LOW));
@@ -261,11 +245,10 @@ static void test_a_new_leader_repeats_only_an_undelivered_message(void **state) 
     assert_int_equal(map_len(&records.logged), 0);
 }
 
-static void test_progress_stays_before_queued_events(void **state) {
+static void test_progress_stays_before_queued_events(void **) {
     Orlop__WebhookProgress p = ORLOP__WEBHOOK_PROGRESS__INIT;
     Orlop__Event logged = ORLOP__EVENT__INIT, local = ORLOP__EVENT__INIT;
     struct list queue;
-    (void) state;
     logged.idx = 7;
     logged.time_unix_ms = 900;
     local.time_unix_ms = 500;

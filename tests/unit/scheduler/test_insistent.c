@@ -61,9 +61,8 @@ struct crowd {
     int open, given, refused;
 };
 
-static void crowd_answered(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void crowd_answered(void *ctx, struct bus_stream *, const struct err *err) {
     struct crowd *c = ctx;
-    (void) stream;
     c->open--;
     c->given += err->code == 0;
     c->refused += err->code == -EBUSY;

@@ -432,7 +432,7 @@ static void test_a_row_of_entries_keeps_to_what_an_update_allows(void **state) {
     }
 }
 
-static void test_what_are_no_changes_is_refused(void **state) {
+static void test_what_are_no_changes_is_refused(void **) {
     static const struct {
         const char *bytes;
         size_t len;
@@ -468,7 +468,6 @@ static void test_what_are_no_changes_is_refused(void **state) {
          "add",
          4, -EBADMSG},
     };
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         const ProtobufCBinaryData d = {cases[i].len, (uint8_t *) (uintptr_t) cases[i].bytes};
         assert_int_equal(endpoints_check(d), cases[i].result);
@@ -477,10 +476,9 @@ static void test_what_are_no_changes_is_refused(void **state) {
 
 /* --- events ---------------------------------------------------------------------------------- */
 
-static void test_the_ring_keeps_the_newest_in_order(void **state) {
+static void test_the_ring_keeps_the_newest_in_order(void **) {
     struct events *e;
     Orlop__Event m;
-    (void) state;
     assert_int_equal(events_new(&e), 0);
     for (uint64_t i = 0; i < 3 * EVENTS_MAX + 5; i++)
         events_note(e, &(struct change){.kind = CHANGE_LEADER, .idx = i});

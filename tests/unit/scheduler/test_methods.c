@@ -40,9 +40,8 @@ static const char *name_of(const struct method *m) {
     return NULL;
 }
 
-static void test_each_method_has_one_row(void **state) {
+static void test_each_method_has_one_row(void **) {
     size_t n = 0;
-    (void) state;
     for (size_t i = 0; i < array_len(enums); i++)
         for (unsigned k = 0; k < enums[i]->n_values; k++) {
             const ProtobufCEnumValue *v = &enums[i]->values[k];
@@ -99,8 +98,7 @@ static const char *fault_of(const struct method *m) {
     return NULL;
 }
 
-static void test_each_row_says_everything_and_agrees_with_itself(void **state) {
-    (void) state;
+static void test_each_row_says_everything_and_agrees_with_itself(void **) {
     for (size_t i = 0; method_table[i].number; i++) {
         const struct method *m = &method_table[i];
         const char *name = name_of(m), *fault = name ? fault_of(m) : "it is of no method";
@@ -126,8 +124,7 @@ static size_t count_bindings(const struct method_binding *b, const struct method
     return n;
 }
 
-static void test_each_method_is_bound_once(void **state) {
-    (void) state;
+static void test_each_method_is_bound_once(void **) {
     for (const struct method *m = method_table; m->number; m++) {
         size_t n = count_bindings(sched_core_methods, m);
         feature_each (f, methods) n += count_bindings(f->methods, m);

@@ -14,7 +14,7 @@
 static char mine[] = "sha256:1", volume[] = "sha256:2", theirs[] = "sha256:3";
 
 /* One task on "a", which has an image as a volume too; one on "b". */
-static void test_a_node_needs_what_runs_there(void **state) {
+static void test_a_node_needs_what_runs_there(void **) {
     static struct sched s;
     static struct images_leader images;
     struct node a = {.name = (char[]){"a"}}, b = {.name = (char[]){"b"}};
@@ -22,7 +22,6 @@ static void test_a_node_needs_what_runs_there(void **state) {
     Orlop__Service on_a = ORLOP__SERVICE__INIT, on_b = ORLOP__SERVICE__INIT;
     struct spec_service def_a = {.def = &on_a}, def_b = {.def = &on_b};
     struct task tasks[] = {{.node = &a, .def = &def_a}, {.node = &b, .def = &def_b}};
-    (void) state;
     s.feature_data[feature_index(&images_feature)] = &images;
     mount.image_digest = volume;
     on_a.image_digest = mine;

@@ -30,16 +30,14 @@ static struct {
     int code;
 } f;
 
-struct bus_conn *agents_conn(const struct agents *a, const char *node) {
-    (void) a;
+struct bus_conn *agents_conn(const struct agents *, const char *node) {
     return str_eq(node, "down") ? NULL : (void *) &f;
 }
 void bus_stream_accept(struct bus_stream *s, const struct bus_stream_ops *ops, void *ctx) {
     *s = (struct bus_stream){.ops = ops, .ctx = ctx};
 }
-int bus_request_pb(struct bus_conn *c, uint32_t method, const ProtobufCMessage *m,
+int bus_request_pb(struct bus_conn *, uint32_t, const ProtobufCMessage *,
                    const struct bus_stream_ops *ops, void *ctx, struct bus_stream **ret) {
-    (void) c, (void) method, (void) m;
     *ret = &f.streams[f.sent++];
     bus_stream_accept(*ret, ops, ctx);
     return 0;
@@ -68,14 +66,12 @@ static void close_stream(size_t i) {
     s->ops->closed(s->ctx, s, &(struct err){.code = s->code});
 }
 
-static void on_response(void *ctx, struct node_call *c, const void *message) {
-    (void) ctx, (void) c;
+static void on_response(void *, struct node_call *, const void *message) {
     f.decoded += message != NULL;
     f.rejected += message == NULL;
 }
 
-static void on_done(void *ctx, const struct node_call *c, const struct err *err) {
-    (void) ctx, (void) c;
+static void on_done(void *, const struct node_call *, const struct err *err) {
     f.done++;
     f.code = err->code;
 }
@@ -96,21 +92,18 @@ static bool fill(void) {
     return node_calls_start_in_free_slots(f.calls, WIDTH, call_next, NULL);
 }
 
-static int setup(void **state) {
-    (void) state;
+static int setup(void **) {
     memset(&f, 0, sizeof f);
     f.sched.loop = &f.loop;
     return uv_loop_init(&f.loop) < 0 || !fill();
 }
 
-static int teardown(void **state) {
-    (void) state;
+static int teardown(void **) {
     (void) uv_run(&f.loop, UV_RUN_NOWAIT);
     return uv_loop_close(&f.loop);
 }
 
-static void test_concurrency_is_bounded(void **state) {
-    (void) state;
+static void test_concurrency_is_bounded(void **) {
     assert_int_equal(f.sent, WIDTH);
     close_stream(0);
     assert_true(fill());
@@ -121,8 +114,7 @@ static void test_concurrency_is_bounded(void **state) {
     assert_false(fill());
 }
 
-static void test_decoding_is_bounded(void **state) {
-    (void) state;
+static void test_decoding_is_bounded(void **) {
     respond(0, 1);
     respond(0, 1);
     respond(1, DECODE_BYTES);
@@ -131,8 +123,7 @@ static void test_decoding_is_bounded(void **state) {
     close_stream(1);
 }
 
-static void test_a_timeout_does_not_replace_an_earlier_result(void **state) {
-    (void) state;
+static void test_a_timeout_does_not_replace_an_earlier_result(void **) {
     for (size_t i = 0; i < WIDTH; i++) node_call_set_timeout(&f.sched, f.calls[i], 0);
     f.streams[1].code = -ENOENT;
     assert_int_equal(uv_run(&f.loop, UV_RUN_DEFAULT), 0);
@@ -142,8 +133,7 @@ static void test_a_timeout_does_not_replace_an_earlier_result(void **state) {
     assert_int_equal(f.code, -ENOENT);
 }
 
-static void test_no_callback_follows_cancel_or_detach(void **state) {
-    (void) state;
+static void test_no_callback_follows_cancel_or_detach(void **) {
     node_call_set_timeout(&f.sched, f.calls[0], INT32_MAX);
     node_call_cancel(f.calls[0]);
     node_call_detach(f.calls[1]);
@@ -156,8 +146,7 @@ static void test_no_callback_follows_cancel_or_detach(void **state) {
     close_stream(2);
 }
 
-static void test_a_relayed_call_can_be_cancelled(void **state) {
-    (void) state;
+static void test_a_relayed_call_can_be_cancelled(void **) {
     node_call_relay(f.calls[0], f.calls[1]);
     node_call_cancel(f.calls[0]);
     close_stream(0);

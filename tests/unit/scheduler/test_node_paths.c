@@ -23,8 +23,7 @@ static struct sched sched;
 static Orlop__Inventory inventory;
 static uint8_t key[32];
 
-static int setup(void **state) {
-    (void) state;
+static int setup(void **) {
     state_init(&sched.state);
     sched.state.rules = STATE_VERSION_NEWEST;
     sched.state.applied_idx = 7;
@@ -35,8 +34,7 @@ static int setup(void **state) {
     return 0;
 }
 
-static int teardown(void **state) {
-    (void) state;
+static int teardown(void **) {
     state_fini(&sched.state);
     return 0;
 }
@@ -54,8 +52,7 @@ static struct path_end hello(const char *node, uint32_t source) {
     return path_end_of_inventory(node, &inv);
 }
 
-static void test_an_endpoint_is_configured_or_observed(void **state) {
-    (void) state;
+static void test_an_endpoint_is_configured_or_observed(void **) {
     Orlop__NodeNat m;
     assert_int_equal(hello("a", PRIVATE).nat.address, 0);
     assert_int_equal(hello("a", 0x7f000001).nat.address, 0);
@@ -71,8 +68,7 @@ static void test_an_endpoint_is_configured_or_observed(void **state) {
     assert_int_equal(hello("old", PUBLIC_A).nat.address, 0);
 }
 
-static void test_equal_addresses_need_two_sites_and_wireguard_everywhere(void **state) {
-    (void) state;
+static void test_equal_addresses_need_two_sites_and_wireguard_everywhere(void **) {
     assert_false(hello("a", PUBLIC_A).nat.shares_address);
     assert_false(hello("b", PUBLIC_A).nat.shares_address);
     assert_true(hello("b", PUBLIC_B).nat.shares_address);
@@ -88,8 +84,7 @@ static void test_equal_addresses_need_two_sites_and_wireguard_everywhere(void **
     assert_non_null(strstr(node_path_remedy(&a, &plain, &fault), "needs WireGuard"));
 }
 
-static void test_a_slow_or_down_peer_is_no_path_fault(void **state) {
-    (void) state;
+static void test_a_slow_or_down_peer_is_no_path_fault(void **) {
     static struct session sessions[2];
     static struct agent agent[2];
     const char *const names[] = {"a", "b"};
@@ -135,8 +130,7 @@ static void test_a_slow_or_down_peer_is_no_path_fault(void **state) {
     map_fini(&agents.by_node);
 }
 
-static void test_endpoint_syntax(void **state) {
-    (void) state;
+static void test_endpoint_syntax(void **) {
     static const char *const bad[] = {"",
                                       ":1",
                                       "name",

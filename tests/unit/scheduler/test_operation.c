@@ -34,9 +34,7 @@ int sched_propose_restore(struct sched *s, Orlop__EntryRestore *e, sched_cb cb, 
     return sched_propose_one(s, ORLOP__ENTRY__WHAT_RESTORE, e, cb, ctx);
 }
 
-int sched_propose_one(struct sched *s, Orlop__Entry__WhatCase what, void *body, sched_cb cb,
-                      void *ctx) {
-    (void) s, (void) what, (void) body, (void) ctx;
+int sched_propose_one(struct sched *, Orlop__Entry__WhatCase, void *, sched_cb cb, void *) {
     seen.applied = cb;
     return 0;
 }
@@ -45,12 +43,10 @@ void node_call_cancel(struct node_call *c) {
     if (c) *steal_ptr(&c->handle) = NULL;
 }
 
-void bus_stream_accept(struct bus_stream *s, const struct bus_stream_ops *ops, void *ctx) {
-    (void) s, (void) ops, (void) ctx;
+void bus_stream_accept(struct bus_stream *, const struct bus_stream_ops *, void *) {
 }
 
-void bus_end(struct bus_stream *s) {
-    (void) s;
+void bus_end(struct bus_stream *) {
     seen.responses++;
     assert_int_equal(seen.result.code, 0);
 }
@@ -71,8 +67,7 @@ static void finish(struct operation *op) {
 
 static const struct op_kind kind = {.size = sizeof(struct operation), .finish = finish};
 
-static int last_step(struct operation *op) {
-    (void) op;
+static int last_step(struct operation *) {
     seen.steps++;
     return OP_DONE;
 }
@@ -136,9 +131,8 @@ static void expect_end(unsigned steps, int code) {
     assert_true(list_empty(&sched.operations));
 }
 
-static void test_no_step_runs_after_an_interruption(void **state) {
+static void test_no_step_runs_after_an_interruption(void **) {
     enum { STEPS_DOWN, IS_REELECTED, IS_RESTORED, STOPS, LOSES_CLIENT, CAUSES };
-    (void) state;
     for (int i = 0; i < EVENTS * CAUSES * 2; i++) {
         int cause = i / EVENTS % CAUSES;
         start();
@@ -159,8 +153,7 @@ static void test_no_step_runs_after_an_interruption(void **state) {
     }
 }
 
-static void test_a_lost_proposal_has_an_unknown_outcome(void **state) {
-    (void) state;
+static void test_a_lost_proposal_has_an_unknown_outcome(void **) {
     start();
     run_events(EVENTS_TO_PROPOSAL);
     sched.ready = false;
@@ -170,8 +163,7 @@ static void test_a_lost_proposal_has_an_unknown_outcome(void **state) {
     assert_true(write_outcome_unknown(&seen.result));
 }
 
-static void test_a_full_log_goes_to_the_error_handler(void **state) {
-    (void) state;
+static void test_a_full_log_goes_to_the_error_handler(void **) {
     start();
     run_events(EVENTS_TO_PROPOSAL);
     steal_ptr (&seen.applied)(seen.op, -ENOSPC, 0);
@@ -179,8 +171,7 @@ static void test_a_full_log_goes_to_the_error_handler(void **state) {
     assert_int_equal(seen.handled, 1);
 }
 
-static void test_a_detached_restore_survives_its_client_and_its_own_entry(void **state) {
-    (void) state;
+static void test_a_detached_restore_survives_its_client_and_its_own_entry(void **) {
     start();
     seen.what = ORLOP__ENTRY__WHAT_RESTORE;
     seen.op->detached = true;
@@ -189,8 +180,7 @@ static void test_a_detached_restore_survives_its_client_and_its_own_entry(void *
     assert_int_equal(sched.restoring, 0);
 }
 
-static void test_one_operation_may_end_another(void **state) {
-    (void) state;
+static void test_one_operation_may_end_another(void **) {
     start();
     seen.child = op_new(&sched, &kind, NULL);
     sched.ready = false;

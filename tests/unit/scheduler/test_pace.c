@@ -26,9 +26,8 @@ static int ask(struct cert_limit *p, const char *who, int times, int64_t now) {
     return n;
 }
 
-static void test_one_member_leaves_room_to_the_others(void **state) {
+static void test_one_member_leaves_room_to_the_others(void **) {
     struct cert_limit p = {0};
-    (void) state;
     assert_int_equal(ask(&p, "mallory", 1000, begin), CERT_LIMIT_ONE * CERT_LIMIT_BURST_S);
     assert_int_equal(ask(&p, "ann", 1, begin), 1);
     assert_int_equal(ask(&p, "mallory", 1000, begin + second), CERT_LIMIT_ONE);
@@ -38,13 +37,12 @@ static void test_one_member_leaves_room_to_the_others(void **state) {
 }
 
 /* As after `ca rotate`: more than there are rows for. */
-static void test_all_nodes_at_once_get_theirs_one_after_the_other(void **state) {
+static void test_all_nodes_at_once_get_theirs_one_after_the_other(void **) {
     enum { NODES = 10000 };
     static bool done[NODES];
     struct cert_limit p = {0};
     char name[32];
     int left = NODES, rounds = 0;
-    (void) state;
     for (int64_t now = begin; left; now += second, rounds++) {
         int got = 0;
         for (int i = 0; i < NODES; i++) {
@@ -86,37 +84,32 @@ struct bus_peer bus_conn_peer(const struct bus_conn *c) {
 struct host_ip bus_conn_peer_ip(const struct bus_conn *c) {
     return (struct host_ip){.v4 = !c->peer.bears};
 }
-int bus_request(struct bus_conn *c, uint32_t method, const void *body, size_t len,
-                const struct bus_stream_ops *ops, void *ctx, struct bus_stream **ret) {
-    (void) method, (void) body, (void) ops, (void) ctx;
+int bus_request(struct bus_conn *c, uint32_t, const void *, size_t len,
+                const struct bus_stream_ops *, void *, struct bus_stream **ret) {
     if (c->queued >= 16 << 20) return -ENOBUFS; /* bus.h */
     c->queued += len;
     *ret = NULL;
     return 0;
 }
-void bus_stream_accept(struct bus_stream *s, const struct bus_stream_ops *ops, void *ctx) {
-    (void) s, (void) ops, (void) ctx;
+void bus_stream_accept(struct bus_stream *, const struct bus_stream_ops *, void *) {
 }
 void bus_fail(struct bus_stream *s, int code, const char *fmt, ...) {
     (void) s, (void) code, (void) fmt;
 }
-void bus_relay(struct bus_stream *a, struct bus_stream *b) {
-    (void) b;
+void bus_relay(struct bus_stream *a, struct bus_stream *) {
     a->relayed++;
 }
-void store_get_membership_status(struct store *s, struct store_view *ret) {
-    (void) s;
+void store_get_membership_status(struct store *, struct store_view *ret) {
     *ret = (struct store_view){.self = 1, .leader = 2};
 }
-int store_transfer_leadership(struct store *s, void (*cb)(void *ctx), void *ctx) {
-    (void) s, (void) cb, (void) ctx;
+int store_transfer_leadership(struct store *, void (*cb)(void *ctx), void *ctx) {
+    (void) cb, (void) ctx;
     return 0;
 }
 bool cluster_lacks_quorum(const struct store_view *v) {
     return !v->leader;
 }
-struct bus_conn *peers_request_conn(const struct cluster *c, uint64_t id) {
-    (void) c, (void) id;
+struct bus_conn *peers_request_conn(const struct cluster *, uint64_t) {
     return &leader;
 }
 bool peers_checks_callers(const struct cluster *c, uint64_t id) {
@@ -142,20 +135,17 @@ static int passed_on(uint32_t method, bool by_worker) {
     return stream.relayed;
 }
 
-static void test_whatever_needs_no_role_goes_to_the_leader_at_a_pace(void **state) {
-    (void) state;
+static void test_whatever_needs_no_role_goes_to_the_leader_at_a_pace(void **) {
     for (size_t i = 0; i < array_len(without_role); i++)
         assert_in_range(passed_on(without_role[i], false), 1, ASKED / 2);
 }
 
-static void test_visitors_of_the_http_api_keep_no_other_from_logging_in(void **state) {
-    (void) state;
+static void test_visitors_of_the_http_api_keep_no_other_from_logging_in(void **) {
     assert_int_equal(passed_on(ORLOP__METHOD__TOKEN_EXCHANGE, true), ASKED);
 }
 
 /* The leader reads nothing meanwhile. */
-static void test_a_viewer_leaves_others_their_way_to_the_leader(void **state) {
-    (void) state;
+static void test_a_viewer_leaves_others_their_way_to_the_leader(void **) {
     static struct sched s;
     static struct cluster c = {.sched = &s};
     struct bus_stream viewer = {.conn.peer = {.uid = (uid_t) -1, .role = ROLE_VIEWER}};

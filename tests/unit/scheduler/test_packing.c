@@ -226,19 +226,16 @@ static void compare_packing(void (*workload)(struct workload *w, unsigned long s
     assert_true(all * 100 <= all_theirs * 103);
 }
 
-static void test_packing_comes_close_to_best_fit_decreasing(void **state) {
-    (void) state;
+static void test_packing_comes_close_to_best_fit_decreasing(void **) {
     compare_packing(invent);
 }
 
-static void test_so_it_does_with_the_sizes_of_real_files(void **state) {
-    (void) state;
+static void test_so_it_does_with_the_sizes_of_real_files(void **) {
     compare_packing(draw_recorded);
 }
 
 /* Nothing else keeps all of them from one node. */
-static void test_what_reserves_next_to_nothing_is_not_piled_up(void **state) {
-    (void) state;
+static void test_what_reserves_next_to_nothing_is_not_piled_up(void **) {
     static struct workload w = {
         .services = {{0, 1}}, .replicas = {300}, .n_services = 1, .n_turns = 1};
     struct size used[NODES] = {0};
@@ -249,8 +246,7 @@ static void test_what_reserves_next_to_nothing_is_not_piled_up(void **state) {
 }
 
 /* No two nodes differ by more than the largest replica, and no node has two of a service. */
-static void test_spreading_keeps_equal_nodes_even(void **state) {
-    (void) state;
+static void test_spreading_keeps_equal_nodes_even(void **) {
     static struct workload w;
     struct size used[NODES] = {0};
     uint32_t least = UINT32_MAX, most = 0, largest = 0;

@@ -211,8 +211,7 @@ static void reservations_are_exclusive(const struct node *n) {
     holds(licences <= (map_get(&n->labels, "resource.licence") ? 2 : 0));
 }
 
-static void observe(void *ctx, const struct change *c) {
-    (void) ctx;
+static void observe(void *, const struct change *c) {
     if (c->kind == CHANGE_TASK_ASSIGNED) assigned_well(c->task);
     if (c->kind == CHANGE_TASK_ASSIGNED) reservations_are_exclusive(c->task->node);
     n_victims += c->kind == CHANGE_TASK_PREEMPTED;
@@ -347,8 +346,7 @@ static void run(void) {
     state_fini(&s);
 }
 
-static void test_random_clusters_keep_the_rules(void **state) {
-    (void) state;
+static void test_random_clusters_keep_the_rules(void **) {
     unsigned long first = 1, last = SEEDS;
     const char *seeds = getenv("PLACE_SEEDS");
     if (seeds) assert_int_equal(sscanf(seeds, "%lu-%lu", &first, &last), 2);

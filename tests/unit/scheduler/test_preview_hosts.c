@@ -38,24 +38,21 @@ static void rename_all(char *name, char ret[static N_HOSTS][PREVIEW_HOST_MAX]) {
     }
 }
 
-static void further_hosts_are_distinct(void **state) {
+static void further_hosts_are_distinct(void **) {
     char name[] = "my_shop-a", renamed[N_HOSTS][PREVIEW_HOST_MAX];
-    (void) state;
     rename_all(name, renamed);
     assert_string_equal(renamed[0], "my-shop-a--www.pre.test");
 }
 
-static void the_longest_name_leaves_room_for_a_suffix(void **state) {
+static void the_longest_name_leaves_room_for_a_suffix(void **) {
     char name[PREVIEW_APP_MAX + 1] = "", renamed[N_HOSTS][PREVIEW_HOST_MAX];
-    (void) state;
     memset(name, 'a', PREVIEW_APP_MAX);
     rename_all(name, renamed);
 }
 
-static void a_preview_does_not_own_similar_hosts(void **state) {
+static void a_preview_does_not_own_similar_hosts(void **) {
     static const char *const others[] = {"shop-ab.pre.test",  "shop-a-b.pre.test", "shop.pre.test",
                                          "shop-a.x.pre.test", "shop-a.other.test", "shop-a"};
-    (void) state;
     assert_true(preview_owns_host("shop-a", "pre.test", "shop-a.pre.test"));
     for (size_t i = 0; i < array_len(others); i++)
         assert_false(preview_owns_host("shop-a", "pre.test", others[i]));

@@ -31,8 +31,7 @@ static void notify(void *events, const Orlop__Problem *m, bool open) {
     events_problem(events, m, open, sc.now_ms);
 }
 
-static int setup(void **state) {
-    (void) state;
+static int setup(void **) {
     buf_init(&trace, 1 << 20);
     buf_init(&found, 1 << 20);
     sc = (struct scenario){.out = &trace, .acks = true, .now_ms = 1000000};
@@ -50,8 +49,7 @@ static int setup(void **state) {
     return 0;
 }
 
-static int teardown(void **state) {
-    (void) state;
+static int teardown(void **) {
     map_fini(&agents.by_node);
     map_fini(&n1.crowded);
     map_fini(&n1.ipv4_only);
@@ -70,8 +68,7 @@ static int teardown(void **state) {
 
 /* --- derivation: "SUBJECT:CODE", with "?" if it counts only after a delay ---------------------- */
 
-static void collect(void *ctx, const Orlop__Problem *m, int64_t delay_ms) {
-    (void) ctx;
+static void collect(void *, const Orlop__Problem *m, int64_t delay_ms) {
     assert_true(*m->text && *m->remedy && m->since_unix_ms > 0);
     assert_false(strstr(m->remedy, "NODE") || strstr(m->remedy, "APP") ||
                  strstr(m->remedy, "SERVICE"));
@@ -110,9 +107,8 @@ static const char *of_disk(uint64_t free_mib, uint64_t free_inodes) {
 
 #define START "$ apply a\n$ settle\n$ obey\n$ settle\n"
 
-static void test_nodes(void **state) {
+static void test_nodes(void **) {
     const int64_t day_s = 86400;
-    (void) state;
     assert_string_equal(of_node((struct node_facts){0}), "");
     assert_string_equal(of_disk(5000, 90000), "");
     assert_string_equal(of_disk(500, 0), "n1:node.disk_low n1:node.inodes_full");
@@ -127,8 +123,7 @@ static void test_nodes(void **state) {
     assert_string_equal(of_node((struct node_facts){0}), "n1:node.down");
 }
 
-static void test_ready_replica_with_a_fault(void **state) {
-    (void) state;
+static void test_ready_replica_with_a_fault(void **) {
     assert_string_equal(after("$ network default\n$ service web net=default port=80:80\n" START),
                         "");
     assert_string_equal(after("$ say a-web-1 running attempt=2 silent=80"), "");
@@ -140,8 +135,7 @@ static void test_ready_replica_with_a_fault(void **state) {
 
 #define PUBLISHED "$ network default\n$ service web net=default port=8080:80\n" START
 
-static void test_ipv4_only_listener(void **state) {
-    (void) state;
+static void test_ipv4_only_listener(void **) {
     assert_string_equal(after(PUBLISHED), "");
     const char *task = scenario__task(&sc, "a-web-1")->id;
     assert_int_equal(map_set(&n1.ipv4_only, task, (void *) 81), 0);
@@ -162,8 +156,7 @@ static const char *with_host_subnet(uint32_t subnet, uint32_t prefix_len) {
     return after("");
 }
 
-static void test_subnet_conflict(void **state) {
-    (void) state;
+static void test_subnet_conflict(void **) {
     assert_string_equal(after(PUBLISHED), "");
     const uint32_t subnet = scenario__task(&sc, "a-web-1")->addresses[0].address & ~0xffU;
     assert_string_equal(with_host_subnet(subnet ^ 0x10000, 24), ""); /* elsewhere in the pool */
@@ -172,8 +165,7 @@ static void test_subnet_conflict(void **state) {
     assert_string_equal(after("$ stop a\n$ settle\n$ obey"), "");
 }
 
-static void test_connection_limit(void **state) {
-    (void) state;
+static void test_connection_limit(void **) {
     assert_string_equal(after(PUBLISHED), "");
     struct app *a = state_app(&sc.s, "a");
     a->owner = tenant_of("acme@a");
@@ -186,10 +178,9 @@ static void test_connection_limit(void **state) {
     a->owner = tenant_of("a");
 }
 
-static void test_tenant_hints(void **state) {
+static void test_tenant_hints(void **) {
     static const char hint[] = "`orlop up`, `orlop node ls`, `orlop ps`";
     char text[100];
-    (void) state;
     command_hint_adapt(hint, (struct hint_target){.tenant = "", .git_app = ""}, text, sizeof text);
     assert_string_equal(text, hint);
     command_hint_adapt(hint, (struct hint_target){.tenant = "t", .git_app = ""}, text, sizeof text);
@@ -198,13 +189,12 @@ static void test_tenant_hints(void **state) {
     assert_string_equal(text, "`orlop --");
 }
 
-static void test_hints_for_a_git_app(void **state) {
+static void test_hints_for_a_git_app(void **) {
     const struct hint_target shop = {.tenant = "", .git_app = "shop"};
     const struct hint_target rolled_back = {
         .tenant = "", .git_app = "shop", .is_rolled_back = true};
     const struct hint_target promoted = {.tenant = "", .git_app = "shop", .is_promoted = true};
     char text[100];
-    (void) state;
     command_hint_adapt("`orlop up`, not `orlop up --no-start`", shop, text, sizeof text);
     assert_string_equal(
         text, "`git push` or `orlop source sync --redeploy shop`, not `orlop up --no-start`");
@@ -216,8 +206,7 @@ static void test_hints_for_a_git_app(void **state) {
     assert_string_equal(text, "`orlop promote FROM shop` or `orlop source sync --redeploy shop`.");
 }
 
-static void test_availability(void **state) {
-    (void) state;
+static void test_availability(void **) {
     assert_string_equal(after("$ service web replicas=2\n$ apply a\n$ settle"),
                         "web:service.unavailable?");
     assert_string_equal(after("$ obey"), "");
@@ -233,10 +222,9 @@ static void test_availability(void **state) {
     assert_string_equal(after("$ stop a"), "");
 }
 
-static void test_late_snapshots_and_copies(void **state) {
+static void test_late_snapshots_and_copies(void **) {
     char hourly[] = "@hourly", n2[] = "n2", *copies[] = {n2};
     Orlop__SnapshotPolicy policy = ORLOP__SNAPSHOT_POLICY__INIT;
-    (void) state;
     policy.schedule = hourly;
     policy.keep_count = 1;
     policy.copies = copies;
@@ -250,21 +238,18 @@ static void test_late_snapshots_and_copies(void **state) {
     assert_string_equal(after("$ time +7200000"), "db:snapshot.overdue?");
 }
 
-static void test_no_capacity(void **state) {
-    (void) state;
+static void test_no_capacity(void **) {
     assert_string_equal(after("$ service web replicas=2 memory=600\n" START),
                         "web:service.unschedulable web:service.degraded");
     assert_string_equal(after("$ scale a web=1"), "");
 }
 
-static void test_route_without_proxy(void **state) {
-    (void) state;
+static void test_route_without_proxy(void **) {
     assert_string_equal(after("$ network default\n$ service web net=default route=a.test\n" START),
                         "web:route.unavailable");
 }
 
-static void test_jobs(void **state) {
-    (void) state;
+static void test_jobs(void **) {
     assert_string_equal(after("$ service j schedule=@yearly timeout=5000\n" START "$ tick"), "");
     assert_string_equal(after("$ job a j\n$ settle\n$ say a-j-run-1 failed exit=3 gone"),
                         "j:job.failed");
@@ -274,32 +259,28 @@ static void test_jobs(void **state) {
                         "j:job.timed_out");
 }
 
-static void test_failed_rollout(void **state) {
-    (void) state;
+static void test_failed_rollout(void **) {
     assert_string_equal(after("$ service web\n" START), "");
     assert_string_equal(after("$ service web image=v2\n$ apply a\n$ settle"), "");
     assert_string_equal(after("$ say a-web-1 failed exit=1 gone\n$ settle"), "web:rollout.failed");
     assert_string_equal(after("$ service web\n" START), "");
 }
 
-static void test_stopped_service_blocks_its_release(void **state) {
-    (void) state;
+static void test_stopped_service_blocks_its_release(void **) {
     assert_string_equal(after("$ service web\n" START), "");
     assert_string_equal(after("$ service web image=v2\n$ apply a\n$ stop a web\n$ rest"),
                         "web:rollout.blocked?");
     assert_string_equal(after("$ start a web\n$ rest"), "");
 }
 
-static void store_remedy(void *ctx, const Orlop__Problem *m, int64_t delay_ms) {
-    (void) delay_ms;
+static void store_remedy(void *ctx, const Orlop__Problem *m, int64_t) {
     buf_puts(ctx, m->remedy);
 }
 
-static void test_remedy_keeps_the_paths_of_users(void **state) {
+static void test_remedy_keeps_the_paths_of_users(void **) {
     const struct problem_sink to = {.add = store_remedy, .ctx = &found};
     const struct finding f = {
         .kind = PROBLEM_DATA_DIVERGED, .node = "n1", .app = "a", .remedy = "see /srv/APP/NODE"};
-    (void) state;
     problem_report(&to, f, "text");
     assert_string_equal(buf_str(&found), f.remedy);
 }
@@ -308,8 +289,7 @@ static void test_remedy_keeps_the_paths_of_users(void **state) {
 #define WITHOUT_STORE "$ service web image=v2\n$ apply a\n"
 #define OTHER_APP_JOINS "$ network n name=shared external\n$ service proxy net=n\n$ apply b\n"
 
-static void test_failed_removals_are_a_problem_until_retried(void **state) {
-    (void) state;
+static void test_failed_removals_are_a_problem_until_retried(void **) {
     assert_string_equal(after(WITH_STORE START), "");
     assert_string_equal(after(WITHOUT_STORE OTHER_APP_JOINS "$ rest"), "web:rollout.blocked");
     assert_non_null(state_service(&sc.s, "a", "store"));
@@ -317,8 +297,7 @@ static void test_failed_removals_are_a_problem_until_retried(void **state) {
     assert_null(state_service(&sc.s, "a", "store"));
 }
 
-static void test_failed_migration_rejects_its_release(void **state) {
-    (void) state;
+static void test_failed_migration_rejects_its_release(void **) {
     assert_string_equal(after("$ service web\n" START), "");
     assert_string_equal(after("$ service migrate\n$ service web image=v2 "
                               "needs=migrate:completed\n$ apply a\n$ settle\n"
@@ -354,8 +333,7 @@ static void restart_after(int exit_code, const char *how) {
     scenario__apply_one(&sc, ORLOP__ENTRY__WHAT_TASK_STATUS, &e);
 }
 
-static void test_crash_under_a_restart_policy(void **state) {
-    (void) state;
+static void test_crash_under_a_restart_policy(void **) {
     assert_string_equal(after("$ service web restart=always\n" START), "");
     state_observe(&sc.s, observe, leader.events);
     restart_after(0, "exited with code 0");
@@ -396,8 +374,7 @@ static int64_t start_of_first(const struct problem_table *t) {
     return p ? p->m.since_unix_ms : 0;
 }
 
-static void test_delay_and_flapping(void **state) {
-    (void) state;
+static void test_delay_and_flapping(void **) {
     pass(1000, 1, 2000);
     pass(2000, 0, 0);
     pass(3000, 1, 2000);
@@ -424,9 +401,8 @@ static unsigned replicate(void) {
     }
 }
 
-static void test_journal_writes_only_changes(void **state) {
+static void test_journal_writes_only_changes(void **) {
     ProtobufCBinaryData lost = {0};
-    (void) state;
     assert_int_equal(replicate(), 0);
     pass(1000, JOURNAL_ENTRY_MAX + 1, 0);
     assert_int_equal(journal_pack_entry(&leader, &live, &lost), 0);
@@ -442,9 +418,8 @@ static void test_journal_writes_only_changes(void **state) {
     assert_int_equal(map_len(&follower.logged.scopes), 0);
 }
 
-static void test_snapshot_has_each_event_once(void **state) {
+static void test_snapshot_has_each_event_once(void **) {
     ProtobufCBinaryData snapshot = {0};
-    (void) state;
     pass(1000, 1, 0);
     assert_int_equal(replicate(), 1);
     events_note(leader.events, &(struct change){.kind = CHANGE_LEADER, .idx = 7});
@@ -460,9 +435,8 @@ static void test_snapshot_has_each_event_once(void **state) {
     assert_int_equal(start_of_first(&follower.logged), 1000);
 }
 
-static void test_no_event_stays_in_the_future(void **state) {
+static void test_no_event_stays_in_the_future(void **) {
     Orlop__Event e;
-    (void) state;
     pass(9000, 1, 0);
     sc.now_ms = 2000;
     assert_int_equal(replicate(), 1);
@@ -480,10 +454,9 @@ static void record(const char *role, const char *tenant, int64_t ms) {
     assert_int_equal(audit_log_add(&leader.audit, &m), 0);
 }
 
-static void test_a_tenant_cannot_evict_the_audit_records_of_others(void **state) {
+static void test_a_tenant_cannot_evict_the_audit_records_of_others(void **) {
     ProtobufCBinaryData snapshot = {0};
     struct arena a;
-    (void) state;
     record("admin", "acme", 1);
     record("tenant", "globex", 2);
     for (int i = 0; i < AUDIT_RECORDS_MAX; i++)
@@ -508,9 +481,8 @@ static void record_user(const char *user, const char *role, const char *target) 
     assert_int_equal(audit_log_add(&leader.audit, &m), 0);
 }
 
-static void test_audit_records_share_only_equal_fields(void **state) {
+static void test_audit_records_share_only_equal_fields(void **) {
     SCOPED_ARENA(a, AUDIT_LIST_BYTES);
-    (void) state;
     record_user("ab", "c", "first");
     record_user("ab", "c", "second");
     record_user("a", "bc", "second");
@@ -523,10 +495,9 @@ static void test_audit_records_share_only_equal_fields(void **state) {
     assert_string_equal(v[2]->user, "a");
 }
 
-static void test_audit_records_expire_after_30_days_but_the_newest_stay(void **state) {
+static void test_audit_records_expire_after_30_days_but_the_newest_stay(void **) {
     const int64_t minute_ms = 60000, minutes = 40 * 24 * 60;
     ProtobufCBinaryData snapshot = {0};
-    (void) state;
     for (int64_t i = 1; i <= minutes; i++) record("admin", "", i * minute_ms);
     assert_int_equal(leader.audit.n, AUDIT_DAYS * 24 * 60 + 1);
     assert_int_equal(leader.audit.dropped_ms, (minutes - 1) * minute_ms - AUDIT_RETENTION_MS);
@@ -545,10 +516,9 @@ static void test_audit_records_expire_after_30_days_but_the_newest_stay(void **s
     assert_int_equal(leader.audit.n, AUDIT_RECORDS_MIN);
 }
 
-static void test_an_audit_target_is_bounded_and_cannot_be_forged(void **state) {
+static void test_an_audit_target_is_bounded_and_cannot_be_forged(void **) {
     Orlop__AppLifeRequest q = ORLOP__APP_LIFE_REQUEST__INIT;
     char text[AUDIT_TARGET_MAX], name[1000] = "a verb=x\n\xff", *names[] = {name, name, name, name};
-    (void) state;
     q.app = (char[]){"acme@shop"};
     q.verb = ORLOP__LIFE_VERB__LIFE_STOP;
     q.names = names;

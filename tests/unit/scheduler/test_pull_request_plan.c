@@ -67,8 +67,7 @@ static void expect_plan(struct example e, const char *expected, int blocked) {
     buf_fini(&text);
 }
 
-static void test_previews_follow_the_list(void **state) {
-    (void) state;
+static void test_previews_follow_the_list(void **) {
     expect_plan((struct example){.max = 9}, "", 0);
     expect_plan((struct example){.max = 9, .open = {1, 2, 1, 2}}, "+pr-2+pr-1", 0);
     expect_plan((struct example){9, {2, 3}, {{.number = 1}, {.number = 2}}}, "-pr-1+pr-3", 0);
@@ -76,13 +75,11 @@ static void test_previews_follow_the_list(void **state) {
     expect_plan((struct example){9, {0}, {{.number = 1, .state = PREVIEW_REMOVING}}}, "", 0);
 }
 
-static void test_reopened_request_waits_for_the_removal(void **state) {
-    (void) state;
+static void test_reopened_request_waits_for_the_removal(void **) {
     expect_plan((struct example){9, {1}, {{.number = 1, .state = PREVIEW_REMOVING}}}, "", 0);
 }
 
-static void test_limit_blocks_only_new_previews(void **state) {
-    (void) state;
+static void test_limit_blocks_only_new_previews(void **) {
     expect_plan((struct example){.max = 2, .open = {1, 2, 3}}, "+pr-3+pr-2", -ENOSPC);
     expect_plan((struct example){1, {1, 2}, {{.number = 1, .title = "old"}}}, "+pr-1", -ENOSPC);
     expect_plan((struct example){1, {1, 2}, {{.number = 1}, {.number = 2}}}, "", 0);
@@ -90,15 +87,13 @@ static void test_limit_blocks_only_new_previews(void **state) {
     expect_plan((struct example){1, {2}, {{.number = 1}}}, "-pr-1", 0);
 }
 
-static void test_previews_of_users_are_left_alone(void **state) {
-    (void) state;
+static void test_previews_of_users_are_left_alone(void **) {
     expect_plan((struct example){9, {0}, {{.number = 1, .by_user = true}}}, "", 0);
     expect_plan((struct example){9, {1}, {{.number = 1, .by_user = true}}}, "", -EEXIST);
     expect_plan((struct example){1, {2}, {{.number = 1, .by_user = true}}}, "", -ENOSPC);
 }
 
-static void test_backoff(void **state) {
-    (void) state;
+static void test_backoff(void **) {
     assert_int_equal(source_listing_delay_ms(60000, 1, 0), 10000);
     assert_int_equal(source_listing_delay_ms(60000, 100, -1), 300000);
     assert_int_equal(source_listing_delay_ms(60000, 1, 90), 90000);

@@ -24,8 +24,7 @@ static struct buf trace, text;
 #define RUN "$ settle\n$ obey\n$ settle\n"
 #define DEPLOY(options) "$ network default\n$ service web net=default " options "\n$ apply a\n" RUN
 
-static int setup(void **state) {
-    (void) state;
+static int setup(void **) {
     buf_init(&trace, 1 << 20);
     buf_init(&text, 1 << 20);
     sc = (struct scenario){.out = &trace, .acks = true, .now_ms = 1000000};
@@ -37,8 +36,7 @@ static int setup(void **state) {
     return 0;
 }
 
-static int teardown(void **state) {
-    (void) state;
+static int teardown(void **) {
     scenario__fini(&sc);
     buf_fini(&trace);
     buf_fini(&text);
@@ -100,8 +98,7 @@ static const char *after(const char *commands) {
     return buf_str(&text);
 }
 
-static void test_which_end_is_isolated(void **state) {
-    (void) state;
+static void test_which_end_is_isolated(void **) {
     assert_string_equal(block("12 21 32"), "2/2");
     assert_string_equal(block("12"), "12/12");
     assert_string_equal(block("12 23 13"), "23/23");
@@ -114,9 +111,8 @@ static void test_which_end_is_isolated(void **state) {
     assert_null(sc.s.links);
 }
 
-static void test_yes_no_and_unknown(void **state) {
+static void test_yes_no_and_unknown(void **) {
     struct err why;
-    (void) state;
     after(DEPLOY("port=80:80") "$ say a-web-1 running attempt=2 silent=80");
     const struct task *t = state_newest(web(), 1);
     struct reach_query q = {.port = 80, .now_ms = sc.now_ms};
@@ -132,8 +128,7 @@ static void test_yes_no_and_unknown(void **state) {
     assert_int_equal(reach_of(t, q, &why), REACH_UNKNOWN);
 }
 
-static void test_isolated_node_is_the_last_resort(void **state) {
-    (void) state;
+static void test_isolated_node_is_the_last_resort(void **) {
     block("12 23");
     assert_string_equal(after(DEPLOY("replicas=3 prefer=node.id==n2")), "131");
     assert_string_equal(after("$ mode n1 cordoned\n$ mode n3 cordoned\n$ scale a web=4\n" RUN),
@@ -142,15 +137,13 @@ static void test_isolated_node_is_the_last_resort(void **state) {
     assert_string_equal(after("$ mode n3 active\n$ scale a web=5\n" RUN), "13122");
 }
 
-static void test_app_with_routes_stays_with_its_proxy(void **state) {
-    (void) state;
+static void test_app_with_routes_stays_with_its_proxy(void **) {
     serve_routes_on_n2();
     block("12 23");
     assert_string_equal(after(DEPLOY("replicas=2 route=a.test")), "22");
 }
 
-static void test_stop_first_update_stops_nothing(void **state) {
-    (void) state;
+static void test_stop_first_update_stops_nothing(void **) {
     after(DEPLOY("partition=stop"));
     block("12 23");
     assert_string_equal(
@@ -159,8 +152,7 @@ static void test_stop_first_update_stops_nothing(void **state) {
     assert_non_null(strstr(web()->update.reason, "clients could not reach it on node n2"));
 }
 
-static void test_drain_waits_for_the_link(void **state) {
-    (void) state;
+static void test_drain_waits_for_the_link(void **) {
     after(DEPLOY("port=80:80") "$ mode n3 cordoned");
     block("12 23");
     assert_string_equal(after("$ mode n1 draining\n" RUN), "1");
@@ -168,8 +160,7 @@ static void test_drain_waits_for_the_link(void **state) {
     assert_string_equal(after(RUN "$ time +20000\n" RUN), "2");
 }
 
-static void test_drain_waits_also_while_the_monitor_hangs(void **state) {
-    (void) state;
+static void test_drain_waits_also_while_the_monitor_hangs(void **) {
     after(DEPLOY("port=80:80") "$ mode n3 cordoned\n$ say a-web-1 running unmonitored");
     assert_int_equal(reach_of(state_task_named(&sc.s, "a-web-1"), (struct reach_query){0}, NULL),
                      REACH_UNKNOWN);
@@ -185,16 +176,14 @@ static void block_link_during_update(void) {
     assert_non_null(strstr(buf_str(&trace), "the old container keeps serving"));
 }
 
-static void test_update_continues_after_the_repair(void **state) {
-    (void) state;
+static void test_update_continues_after_the_repair(void **) {
     block_link_during_update();
     block("");
     assert_string_equal(after(RUN), "2");
     assert_int_equal(web()->update.phase, ORLOP__UPDATE_PHASE__UPDATE_DONE);
 }
 
-static void test_update_fails_without_the_repair(void **state) {
-    (void) state;
+static void test_update_fails_without_the_repair(void **) {
     block_link_during_update();
     assert_string_equal(after("$ time +60000\n" RUN), "1");
     assert_non_null(strstr(web()->update.reason, "clients cannot reach a-web-1"));
@@ -215,8 +204,7 @@ static void test_links_are_in_raft_snapshots(void **state) {
     state_fini(&copy);
 }
 
-static void test_route_switches_once_the_replacement_listens(void **state) {
-    (void) state;
+static void test_route_switches_once_the_replacement_listens(void **) {
     after(DEPLOY("route=a.test"));
     after(DEPLOY("route=a.test image=new"));
     assert_string_equal(after("$ say a-web-1 running attempt=2 silent=80"), "1(2)");
@@ -226,8 +214,7 @@ static void test_route_switches_once_the_replacement_listens(void **state) {
 #define DB_ON(node) "$ service db net=default where=node.id==" node "\n"
 #define NEEDS_DB(options) DEPLOY("needs=db:started " options)
 
-static void collect_problem(void *ctx, const Orlop__Problem *m, int64_t delay_ms) {
-    (void) delay_ms;
+static void collect_problem(void *ctx, const Orlop__Problem *m, int64_t) {
     if (strcmp(m->service, "web") == 0) buf_printf(ctx, "%s: %s", m->code, m->text);
 }
 
@@ -242,8 +229,7 @@ static const char *problems_of_web(void) {
     return buf_str(&text);
 }
 
-static void test_unreachable_dependency_is_a_problem(void **state) {
-    (void) state;
+static void test_unreachable_dependency_is_a_problem(void **) {
     assert_string_equal(after(DB_ON("n2") NEEDS_DB("") RUN), "1");
     block("12 23");
     assert_string_equal(problems_of_web(),
@@ -254,8 +240,7 @@ static void test_unreachable_dependency_is_a_problem(void **state) {
 }
 
 /* Only n2 is isolated, and only n4 still reaches it. */
-static void test_placement_follows_the_dependency(void **state) {
-    (void) state;
+static void test_placement_follows_the_dependency(void **) {
     scenario__lines(&sc, "$ node n4");
     block("12 23");
     assert_string_equal(after(DB_ON("n2") NEEDS_DB("replicas=2") RUN), "44");
@@ -264,17 +249,15 @@ static void test_placement_follows_the_dependency(void **state) {
     assert_null(strchr(after(RUN "$ time +20000\n" RUN RUN "$ time +20000\n" RUN), '4'));
 }
 
-static void test_update_stays_with_an_isolated_dependency(void **state) {
-    (void) state;
+static void test_update_stays_with_an_isolated_dependency(void **) {
     after(DB_ON("n2") NEEDS_DB("prefer=node.id==n2") RUN);
     block("12 23");
     assert_string_equal(after(DB_ON("n2") NEEDS_DB("image=new") "$ time +20000\n" RUN), "2");
     assert_string_equal(after("$ mode n2 draining\n" RUN "$ time +20000\n" RUN), "1");
 }
 
-static void test_update_stays_with_an_isolated_dependent(void **state) {
+static void test_update_stays_with_an_isolated_dependent(void **) {
 #define CLIENT "$ service client net=default needs=web:started where=node.id==n2\n"
-    (void) state;
     after(CLIENT DEPLOY("partition=stop prefer=node.id==n2") RUN);
     block("12 23");
     assert_string_equal(after(CLIENT DEPLOY("partition=stop image=new") RUN "$ time +20000\n" RUN),

@@ -5,8 +5,7 @@
 #include "two_nodes.h"
 
 /* Runs on the worker node's thread, and delays its response until the other node is back. */
-static bool reconnect_other_node(struct bus_stream *s, uint32_t method) {
-    (void) s;
+static bool reconnect_other_node(struct bus_stream *, uint32_t method) {
     if (method != ORLOP__METHOD__IMAGE_RESOLVE) return false;
     two.taken.says = NULL;
     node_start(&two.own);

@@ -322,8 +322,7 @@ static bool history_agrees(unsigned long seed, bool show_trace, unsigned long *e
     return agrees;
 }
 
-static void test_the_scheduler_agrees_with_the_manual(void **state) {
-    (void) state;
+static void test_the_scheduler_agrees_with_the_manual(void **) {
     unsigned long first = 1, last = SEEDS, disagreements = 0, ended_early = 0;
     const char *seeds = getenv("RELEASE_SEEDS");
     if (seeds) assert_int_equal(sscanf(seeds, "%lu-%lu", &first, &last), 2);
@@ -337,8 +336,7 @@ static void test_the_scheduler_agrees_with_the_manual(void **state) {
 }
 
 /* These histories found faults. They change their meaning if the generator changes. */
-static void test_histories_that_once_failed(void **state) {
-    (void) state;
+static void test_histories_that_once_failed(void **) {
     static const unsigned long seeds[] = {455, 688, 712, 719, 769, 1045, 7594, 7842};
     unsigned long ended_early = 0;
     for (size_t i = 0; i < array_len(seeds); i++)

@@ -187,28 +187,23 @@ static void replay(const struct release *release) {
     assert_true(p.canaries && p.promoted && p.paused && p.rolled_back);
 }
 
-static void test_0_1_0(void **state) {
-    (void) state;
+static void test_0_1_0(void **) {
     replay(&(struct release){"0.1.0", 24, 0, "", false});
 }
 
-static void test_0_2_0(void **state) {
-    (void) state;
+static void test_0_2_0(void **) {
     replay(&(struct release){"0.2.0", 55, 8, "SnapshotNode.down_unix_ms", false});
 }
 
-static void test_0_3_0(void **state) {
-    (void) state;
+static void test_0_3_0(void **) {
     replay(&(struct release){"0.3.0", 757, 114, "", false});
 }
 
-static void test_0_4_0(void **state) {
-    (void) state;
+static void test_0_4_0(void **) {
     replay(&(struct release){"0.4.0", 849, 159, "", true});
 }
 
-static void test_0_5_0(void **state) {
-    (void) state;
+static void test_0_5_0(void **) {
     replay(&(struct release){"0.5.0", 983, 188, "", true});
 }
 

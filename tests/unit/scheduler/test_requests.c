@@ -54,11 +54,10 @@ static int door_for(Orlop__App *app, const char *tenant, bool dry) {
 }
 
 /* Each docker.sock is held against all other mounts, and each service against all names, before check_app has its turn. */
-static void test_long_lists_of_a_tenants_app_end_at_the_door(void **state) {
+static void test_long_lists_of_a_tenants_app_end_at_the_door(void **) {
     static Orlop__Mount *mounts[LIMIT_SERVICE_MOUNTS + 1];
     static Orlop__Service *services[CHECK_SERVICES_MAX + 1];
     struct shop s;
-    (void) state;
     tenancy_shop_init(&s, "");
     for (size_t i = 0; i < array_len(mounts); i++) mounts[i] = &s.mount;
     for (size_t i = 0; i < array_len(services); i++) services[i] = &s.web;
@@ -80,13 +79,12 @@ static void test_long_lists_of_a_tenants_app_end_at_the_door(void **state) {
 }
 
 /* Two have each key. */
-static void test_long_mappings_are_put_in_order_at_once(void **state) {
+static void test_long_mappings_are_put_in_order_at_once(void **) {
     enum { N = 2000, FEW = 20 };
     static Orlop__KeyValue labels[N], *rising[N], *falling[N];
     static char keys[N][8];
     Orlop__AppApplyRequest r = ORLOP__APP_APPLY_REQUEST__INIT;
     struct shop old, new;
-    (void) state;
     for (int i = 0; i < N; i++) {
         snprintf(keys[i], sizeof *keys, "%d", i / 2);
         labels[i] = (Orlop__KeyValue) ORLOP__KEY_VALUE__INIT;

@@ -46,7 +46,7 @@ static void session_send_heartbeat(struct bus_stream *s) {
     if (f.confirms) f.confirmed(f.confirmed_ctx, 0);
 }
 
-static void test_a_node_dictates_no_command(void **state) {
+static void test_a_node_dictates_no_command(void **) {
     static char *const cases[][2] = {
         {"ufw allow PORT/PROTOCOL"},
         {"nft insert rule inet my-table in_1 PROTOCOL dport PORT accept"},
@@ -55,7 +55,6 @@ static void test_a_node_dictates_no_command(void **state) {
         {"nft insert rule inet", "see its manual"}};
     Orlop__Heartbeat h = ORLOP__HEARTBEAT__INIT;
     Orlop__Firewall wall = ORLOP__FIREWALL__INIT;
-    (void) state;
     begin_sessions(1);
     h.firewall = &wall;
     wall.name = "ufw";
@@ -74,8 +73,7 @@ static unsigned count_sets(void) {
     return n;
 }
 
-static void test_a_node_gets_no_more_sets_than_it_applies(void **state) {
-    (void) state;
+static void test_a_node_gets_no_more_sets_than_it_applies(void **) {
     begin_sessions(1);
     pass_entries(100);
     assert_int_equal(many[0].sets, 1);
@@ -94,8 +92,7 @@ static void test_a_node_gets_no_more_sets_than_it_applies(void **state) {
     end_sessions(1);
 }
 
-static void test_nodes_take_turns_and_own_news_is_first(void **state) {
-    (void) state;
+static void test_nodes_take_turns_and_own_news_is_first(void **) {
     begin_sessions(MANY);
     f.set_bytes = PUSH_SHORT_BYTES + 1;
     f.own = state_node(&f.sched.state, "n127");
@@ -110,8 +107,7 @@ static void test_nodes_take_turns_and_own_news_is_first(void **state) {
     end_sessions(MANY);
 }
 
-static void test_short_sets_go_in_one_turn(void **state) {
-    (void) state;
+static void test_short_sets_go_in_one_turn(void **) {
     begin_sessions(MANY);
     f.set_bytes = PUSH_SHORT_BYTES / 2;
     pass_entries(1);
@@ -119,8 +115,7 @@ static void test_short_sets_go_in_one_turn(void **state) {
     end_sessions(MANY);
 }
 
-static void test_sets_wait_until_those_before_have_left(void **state) {
-    (void) state;
+static void test_sets_wait_until_those_before_have_left(void **) {
     begin_sessions(MANY);
     f.set_bytes = PUSH_UNSENT_BYTES / 4;
     f.sched.state.applied_idx++;
@@ -135,8 +130,7 @@ static void test_sets_wait_until_those_before_have_left(void **state) {
     end_sessions(MANY);
 }
 
-static void test_a_long_round_waits_a_moment_for_the_planner(void **state) {
-    (void) state;
+static void test_a_long_round_waits_a_moment_for_the_planner(void **) {
     begin_sessions(MANY);
     f.set_bytes = PUSH_SHORT_BYTES + 1;
     f.own = state_node(&f.sched.state, "n7");
@@ -150,8 +144,7 @@ static void test_a_long_round_waits_a_moment_for_the_planner(void **state) {
     end_sessions(MANY);
 }
 
-static void test_an_entry_and_its_plan_share_one_update(void **state) {
-    (void) state;
+static void test_an_entry_and_its_plan_share_one_update(void **) {
     begin_sessions(1);
     f.own = state_node(&f.sched.state, "n0");
     f.sched.state.applied_idx++;
@@ -166,8 +159,7 @@ static void test_an_entry_and_its_plan_share_one_update(void **state) {
     end_sessions(1);
 }
 
-static void test_a_slow_commit_does_not_block_updates(void **state) {
-    (void) state;
+static void test_a_slow_commit_does_not_block_updates(void **) {
     begin_sessions(1);
     f.sched.planning = true;
     f.sched.state.applied_idx++;
@@ -177,9 +169,8 @@ static void test_a_slow_commit_does_not_block_updates(void **state) {
     end_sessions(1);
 }
 
-static void test_the_answer_to_a_heartbeat_overtakes_sets(void **state) {
+static void test_the_answer_to_a_heartbeat_overtakes_sets(void **) {
     struct bus_stream *s = &many[0];
-    (void) state;
     begin_sessions(1);
     f.confirms = s->full = true;
     pass_entries(1);
@@ -193,10 +184,9 @@ static void test_the_answer_to_a_heartbeat_overtakes_sets(void **state) {
     end_sessions(1);
 }
 
-static void test_a_lease_is_proposed_once_at_a_time(void **state) {
+static void test_a_lease_is_proposed_once_at_a_time(void **) {
     Orlop__Heartbeat h = ORLOP__HEARTBEAT__INIT;
     unsigned *proposed = &f.proposed[ORLOP__ENTRY__WHAT_NODE_UP];
-    (void) state;
     begin_sessions(2);
     state_node(&f.sched.state, "n0")->up = true;
     *proposed = 0;

@@ -39,8 +39,7 @@ static uint32_t for_cpu(uint32_t replicas, double millis, uint32_t unknown) {
     return advise(replicas, (struct demand){{millis}, replicas - unknown, unknown}).replicas;
 }
 
-static void test_advice(void **state) {
-    (void) state;
+static void test_advice(void **) {
     assert_int_equal(for_cpu(10, 5499, 0), 10); /* within a tenth */
     assert_int_equal(for_cpu(10, 4501, 0), 10);
     assert_int_equal(for_cpu(10, 5501, 0), 12);
@@ -51,8 +50,7 @@ static void test_advice(void **state) {
     assert_int_equal(for_cpu(14, 1e300, 0), 20);
 }
 
-static void test_what_is_not_known(void **state) {
-    (void) state;
+static void test_what_is_not_known(void **) {
     assert_int_equal(for_cpu(10, 0, 1), 10);
     assert_int_equal(for_cpu(10, 0, 10), 10);
     assert_int_equal(advise(10, (struct demand){0}).replicas, 10); /* none has a node */
@@ -60,8 +58,7 @@ static void test_what_is_not_known(void **state) {
     assert_int_equal(for_cpu(10, 7000, 5), 14);
 }
 
-static void test_the_figure_that_asks_for_most(void **state) {
-    (void) state;
+static void test_the_figure_that_asks_for_most(void **) {
     struct advice a = advise(4, (struct demand){{100, 200 << 20, 70}, 4, 0});
     assert_int_equal(a.replicas, 7);
     assert_string_equal(a.reason,
@@ -72,8 +69,7 @@ static void test_the_figure_that_asks_for_most(void **state) {
 }
 
 /* Under a load that stays, one step or some in one direction, and then none. */
-static void test_it_comes_to_rest(void **state) {
-    (void) state;
+static void test_it_comes_to_rest(void **) {
     for (uint32_t millis = 0; millis < 12000; millis += 97)
         for (uint32_t first = 2; first <= 20; first++) {
             uint32_t n = first, next;
@@ -95,8 +91,7 @@ static uint32_t step_of(const uint32_t *wants, size_t n, int64_t apart_ms) {
 #define STEP_OF(apart_ms, ...)                                                                     \
     step_of((uint32_t[]){__VA_ARGS__}, array_len(((uint32_t[]){__VA_ARGS__})), apart_ms)
 
-static void test_windows(void **state) {
-    (void) state;
+static void test_windows(void **) {
     assert_int_equal(STEP_OF(10000, 20, 20, 20), 0);
     assert_int_equal(STEP_OF(10000, 20, 12, 20, 20), 12);
     assert_int_equal(STEP_OF(10000, 20, 20, 10, 20, 20, 20), 0);

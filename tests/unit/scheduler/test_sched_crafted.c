@@ -106,15 +106,12 @@ static void test_nobody_writes_as_the_planner_or_waits_with_a_long_name(void **s
 enum { BURST = CPU_BUDGET_CHANGES_MAX + 1 };
 static unsigned n_done, n_put_off;
 
-static void count_answer(void *ctx, struct bus_stream *s, const struct err *err) {
-    (void) ctx;
-    (void) s;
+static void count_answer(void *, struct bus_stream *, const struct err *err) {
     n_done += err->code == 0;
     n_put_off += strstr(err->text, "changes of tenant acme are already in progress") != NULL;
 }
 
-static bool burst_is_answered(struct rig *r) {
-    (void) r;
+static bool burst_is_answered(struct rig *) {
     return n_done + n_put_off == BURST;
 }
 
@@ -166,27 +163,21 @@ static void test_few_changes_of_a_tenant_are_on_their_way(void **state) {
 
 static unsigned n_refused;
 
-static void count_refusal(void *ctx, struct bus_stream *s, const struct err *err) {
-    (void) ctx;
-    (void) s;
+static void count_refusal(void *, struct bus_stream *, const struct err *err) {
     n_refused += strstr(err->text, "limit for viewers and containers") != NULL;
 }
 
-static bool an_eighth_is_refused(struct rig *r) {
-    (void) r;
+static bool an_eighth_is_refused(struct rig *) {
     return n_refused == API_LOGS_MAX / 8;
 }
 
 static unsigned n_given;
 
-static void leave_open(void *ctx, struct bus_stream *s) {
-    (void) ctx;
-    (void) s;
+static void leave_open(void *, struct bus_stream *) {
     n_given++;
 }
 
-static bool figures_are_answered(struct rig *r) {
-    (void) r;
+static bool figures_are_answered(struct rig *) {
     return n_given + n_refused == GATHERINGS_MAX / 2;
 }
 
@@ -255,19 +246,16 @@ static void test_a_container_leaves_places_to_read_logs(void **state) {
 static bool stalled;
 static const char *too_slow; /* who was ended first for that */
 
-static void stall(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
-    (void) ctx, (void) body, (void) len;
+static void stall(void *, struct bus_stream *s, const uint8_t *, size_t) {
     bus_stream_hold(s);
     stalled = true;
 }
 
-static void note_too_slow(void *ctx, struct bus_stream *s, const struct err *err) {
-    (void) s;
+static void note_too_slow(void *ctx, struct bus_stream *, const struct err *err) {
     if (!too_slow && strstr(err->text, "too slowly")) too_slow = ctx;
 }
 
-static bool has_stalled_or_ended(struct rig *r) {
-    (void) r;
+static bool has_stalled_or_ended(struct rig *) {
     return stalled || too_slow;
 }
 
@@ -324,8 +312,8 @@ static void up_named(struct rig *r, char *app_name, char *name, char *container)
 
 static bool logs_over;
 
-static void note_over(void *ctx, struct bus_stream *s, const struct err *err) {
-    (void) ctx, (void) s, (void) err;
+static void note_over(void *, struct bus_stream *, const struct err *err) {
+    (void) err;
     logs_over = true;
 }
 

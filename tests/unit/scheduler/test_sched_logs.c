@@ -52,10 +52,8 @@ static struct {
     struct err last;
 } readers;
 
-static void reader_gets(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+static void reader_gets(void *, struct bus_stream *, const uint8_t *body, size_t len) {
     struct arena a;
-    (void) ctx;
-    (void) s;
     arena_init(&a, 1 << 20);
     const Orlop__LogBatch *b = arena_unpack(&a, &orlop__log_batch__descriptor, body, len);
     assert_non_null(b);
@@ -63,15 +61,12 @@ static void reader_gets(void *ctx, struct bus_stream *s, const uint8_t *body, si
     arena_fini(&a);
 }
 
-static void reader_ended(void *ctx, struct bus_stream *s, const struct err *err) {
-    (void) ctx;
-    (void) s;
+static void reader_ended(void *, struct bus_stream *, const struct err *err) {
     readers.ended++;
     readers.last = *err;
 }
 
-static bool reader_has_ended(struct rig *r) {
-    (void) r;
+static bool reader_has_ended(struct rig *) {
     return readers.ended > 0;
 }
 

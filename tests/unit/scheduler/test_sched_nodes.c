@@ -27,21 +27,16 @@ struct raw {
 
 static struct raw raw; /* one at a time */
 
-static void raw_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
-    (void) ctx;
-    (void) s;
+static void raw_data(void *, struct bus_stream *, const uint8_t *body, size_t len) {
     (void) buf_add(&raw.data, body, len);
 }
 
-static void raw_closed(void *ctx, struct bus_stream *s, const struct err *err) {
-    (void) ctx;
-    (void) s;
+static void raw_closed(void *, struct bus_stream *, const struct err *err) {
     raw.over = true;
     raw.err = *err;
 }
 
-static bool raw_is_over(struct rig *r) {
-    (void) r;
+static bool raw_is_over(struct rig *) {
     return raw.over;
 }
 
@@ -280,8 +275,7 @@ static void test_thousands_of_replicas_leave_others_alone(void **state) {
     assert_true(rig_until(r, all_are_told));
 }
 
-static void test_busy_node_is_not_stuck(void **state) {
-    (void) state;
+static void test_busy_node_is_not_stuck(void **) {
     struct agents_lag lag = {0};
     int64_t now = 1000;
     for (uint64_t idx = 1; idx < 100; idx++, now += AGENTS_TICK_MS)
@@ -291,8 +285,7 @@ static void test_busy_node_is_not_stuck(void **state) {
     assert_false(agents_is_stuck(&lag, 120, 120, now + AGENTS_VIEW_LAG_MS));
 }
 
-static void test_creeping_node_is_stuck(void **state) {
-    (void) state;
+static void test_creeping_node_is_stuck(void **) {
     struct agents_lag lag = {0};
     assert_false(agents_is_stuck(&lag, 1, 1000, 1000));
     assert_false(agents_is_stuck(&lag, 2, 1000, 1000 + AGENTS_VIEW_LAG_MS));

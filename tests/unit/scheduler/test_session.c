@@ -23,8 +23,7 @@ static void make_ca(void) {
 }
 
 /* A follower lets a scheduler in that it does not know: it can hear of it only that way. */
-static void test_who_is_not_known_gets_no_session_of_the_leader(void **state) {
-    (void) state;
+static void test_who_is_not_known_gets_no_session_of_the_leader(void **) {
     struct bus_stream s = {.conn.peer = {.uid = (uid_t) -1, .role = ROLE_SCHEDULER, .id = 7}};
     snprintf(s.conn.peer.name, sizeof s.conn.peer.name, "ghost");
     make_ca();
@@ -56,18 +55,16 @@ static void test_an_older_release_gets_no_session(void **) {
     }
 }
 
-static const Orlop__Members *one_member(void *ctx, struct arena *a) {
+static const Orlop__Members *one_member(void *, struct arena *) {
     static Orlop__Member one = ORLOP__MEMBER__INIT, *list[] = {&one};
     static Orlop__Members all = ORLOP__MEMBERS__INIT;
-    (void) ctx, (void) a;
     all.members = list;
     all.n_members = 1;
     return &all;
 }
 
 /* Who leads may have joined while the node was off. */
-static void test_a_follower_tells_who_the_schedulers_are(void **state) {
-    (void) state;
+static void test_a_follower_tells_who_the_schedulers_are(void **) {
     struct bus_stream s = {.conn.peer.uid = 0};
     agents_know_members(f.agents, one_member, NULL);
     hello(&s, "n1", NULL);
@@ -78,8 +75,7 @@ static void test_a_follower_tells_who_the_schedulers_are(void **state) {
 }
 
 /* After a restore it may know a higher incarnation than the backup: once, or it would keep all others busy. */
-static void test_the_incarnation_is_raised_once_for_a_node(void **state) {
-    (void) state;
+static void test_the_incarnation_is_raised_once_for_a_node(void **) {
     struct bus_stream first = {.conn.peer.uid = 0}, second = first, third = first;
     Orlop__Version v = ORLOP__VERSION__INIT;
     f.sched.ready = f.sched.state.restored = true;
@@ -102,8 +98,7 @@ static void test_the_incarnation_is_raised_once_for_a_node(void **state) {
 }
 
 /* Also those that have joined since the backup was made. */
-static void test_a_restore_is_over_when_all_have_been_here(void **state) {
-    (void) state;
+static void test_a_restore_is_over_when_all_have_been_here(void **) {
     uint8_t key[CERT_KEY_LEN] = {1};
     Orlop__StoredPrincipal p = ORLOP__STORED_PRINCIPAL__INIT;
     Orlop__EntryPrincipal e = ORLOP__ENTRY_PRINCIPAL__INIT;
@@ -152,9 +147,8 @@ static uint64_t permille_of(const struct node *n) {
 }
 
 /* As another one, or as the emptiest, it would get their containers and secrets. */
-static void test_a_plain_node_is_what_it_was_when_it_joined(void **state) {
+static void test_a_plain_node_is_what_it_was_when_it_joined(void **) {
     const struct bus_stream s = plain_node();
-    (void) state;
     f.says.hostname = "own";
     f.says.memory_bytes = 1000 << 20;
     f.says.cpu_millis = 1000;
@@ -207,10 +201,9 @@ static void check_race_for_an_address(bool takes_it_back) {
 }
 
 /* n1 took it while n2 was down, and has been down since. It is not back with it, though the log has not heard that yet. */
-static void test_a_node_keeps_its_address_when_a_rival_returns(void **state) {
+static void test_a_node_keeps_its_address_when_a_rival_returns(void **) {
     enum { ADDRESS = 0x0a000001 };
     struct bus_stream rival = plain_node(), owner = {.conn.peer = rival.conn.peer};
-    (void) state;
     f.says.address = ADDRESS;
     (void) come(rival);
     state_node(&f.sched.state, "n2")->up = true;
@@ -228,13 +221,11 @@ static void test_a_node_keeps_its_address_when_a_rival_returns(void **state) {
     f.registered(f.registered_ctx, -EAGAIN, 0);
 }
 
-static void test_an_address_is_not_won_in_a_race(void **state) {
-    (void) state;
+static void test_an_address_is_not_won_in_a_race(void **) {
     check_race_for_an_address(false);
 }
 
-static void test_an_address_is_not_won_by_an_earlier_session(void **state) {
-    (void) state;
+static void test_an_address_is_not_won_by_an_earlier_session(void **) {
     check_race_for_an_address(true);
 }
 
@@ -251,8 +242,7 @@ static void tick(void) {
 }
 
 /* Addresses, drains and `down` wait for all nodes. */
-static void test_a_node_does_not_keep_all_waiting_by_new_sessions(void **state) {
-    (void) state;
+static void test_a_node_does_not_keep_all_waiting_by_new_sessions(void **) {
     struct bus_stream s;
     begin_session(&s);
     sync_is_applied();
@@ -278,8 +268,7 @@ static void test_a_node_does_not_keep_all_waiting_by_new_sessions(void **state) 
     close_stream(&s);
 }
 
-static void test_a_node_fills_neither_log_nor_events(void **state) {
-    (void) state;
+static void test_a_node_fills_neither_log_nor_events(void **) {
     struct bus_stream s;
     uint8_t client[16] = {1};
     char *names[] = {"acme", "acme", "nobody"};
@@ -304,8 +293,7 @@ static void test_a_node_fills_neither_log_nor_events(void **state) {
     close_stream(&s);
 }
 
-static void test_a_volume_is_found_once(void **state) {
-    (void) state;
+static void test_a_volume_is_found_once(void **) {
     struct bus_stream s;
     Orlop__VolumeInfo v = ORLOP__VOLUME_INFO__INIT, *list[] = {&v, &v, &v};
     Orlop__VolumeListAnswer m = ORLOP__VOLUME_LIST_ANSWER__INIT;
@@ -328,8 +316,7 @@ static void test_a_volume_is_found_once(void **state) {
 }
 
 /* The question holds all of its session, and a node may begin one after the other. */
-static void test_a_question_ends_with_its_session(void **state) {
-    (void) state;
+static void test_a_question_ends_with_its_session(void **) {
     struct bus_stream first, second;
     begin_session(&first);
     sync_is_applied();
@@ -346,8 +333,7 @@ static void test_a_question_ends_with_its_session(void **state) {
 }
 
 /* Two bytes of a message take dozens once it is decoded. */
-static void test_unknown_fields_of_a_node_are_not_kept(void **state) {
-    (void) state;
+static void test_unknown_fields_of_a_node_are_not_kept(void **) {
     struct bus_stream s = {0};
     ProtobufCMessageUnknownField unknown = {9999, PROTOBUF_C_WIRE_TYPE_VARINT, 1, (uint8_t[]){1}};
     f.says.base.unknown_fields = &unknown;
@@ -359,9 +345,8 @@ static void test_unknown_fields_of_a_node_are_not_kept(void **state) {
 }
 
 /* Each is a note for people, and is held against each subnet that is free. */
-static void test_a_node_reaches_no_more_than_a_machine_can(void **state) {
+static void test_a_node_reaches_no_more_than_a_machine_can(void **) {
     static Orlop__Reach all = ORLOP__REACH__INIT, *list[HOST_SUBNETS_MAX + 1];
-    (void) state;
     for (size_t i = 0; i < array_len(list); i++) list[i] = &all;
     f.says.reaches = list;
     for (f.says.n_reaches = HOST_SUBNETS_MAX; f.says.n_reaches <= HOST_SUBNETS_MAX + 1;
@@ -373,10 +358,9 @@ static void test_a_node_reaches_no_more_than_a_machine_can(void **state) {
     }
 }
 
-static void test_a_full_cluster_accepts_only_its_own_nodes(void **state) {
+static void test_a_full_cluster_accepts_only_its_own_nodes(void **) {
     struct bus_stream known = {0}, another = {0};
     char name[32];
-    (void) state;
     f.sched.ready = true;
     sync_node("n1");
     while (map_len(&f.sched.state.nodes) < NODE_PATH_NODES_MAX) {
@@ -400,8 +384,7 @@ static struct bus_stream of_plain_node(const char *name) {
 }
 
 /* Each Hello may be an entry of the log, and a whole view. */
-static void test_a_plain_node_has_a_share_of_hellos(void **state) {
-    (void) state;
+static void test_a_plain_node_has_a_share_of_hellos(void **) {
     struct bus_stream s, waiting[9];
     for (int i = 0; i == 0 || !s.failed; i++) {
         assert_true(i < 1000);
@@ -419,8 +402,7 @@ static void test_a_plain_node_has_a_share_of_hellos(void **state) {
     for (size_t i = 0; i < array_len(waiting); i++) close_stream(&waiting[i]);
 }
 
-static void test_a_plain_node_has_a_share_of_bytes_and_requests(void **state) {
-    (void) state;
+static void test_a_plain_node_has_a_share_of_bytes_and_requests(void **) {
     const struct bus_peer plain = of_plain_node("n1").conn.peer, own = {.uid = 0};
     for (enum agents_share what = AGENTS_SHARE_MESSAGES; what < AGENTS_SHARE__COUNT; what++) {
         int n = 0;

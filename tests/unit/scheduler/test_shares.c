@@ -81,11 +81,10 @@ static size_t count_events(const struct events *e, const char *app) {
 }
 
 /* Whoever is loud pushes out his own. */
-static void test_a_tenant_has_its_share_of_events(void **state) {
+static void test_a_tenant_has_its_share_of_events(void **) {
     struct events *e;
     uint64_t newest;
     Orlop__Event ev;
-    (void) state;
     assert_int_equal(events_new(&e), 0);
     note(e, "quiet");
     for (int i = 0; i < 10; i++) note(e, NULL);

@@ -52,14 +52,12 @@ typeof(events_note) __wrap_events_note;
 typeof(bus_fail) __wrap_bus_fail;
 typeof(api__write) __wrap_api__write;
 
-struct bus_conn *__wrap_agents_conn(const struct agents *a, const char *node) {
-    (void) a;
+struct bus_conn *__wrap_agents_conn(const struct agents *, const char *node) {
     return (struct bus_conn *) (uintptr_t) node;
 }
 
-int __wrap_bus_request_pb(struct bus_conn *c, uint32_t method, const ProtobufCMessage *m,
+int __wrap_bus_request_pb(struct bus_conn *c, uint32_t, const ProtobufCMessage *m,
                           const struct bus_stream_ops *ops, void *ctx, struct bus_stream **ret) {
-    (void) method;
     snprintf(seen.node, sizeof seen.node, "%s", (const char *) c);
     if (seen.n < array_len(seen.first_ctx)) seen.first_ctx[seen.n] = ctx;
     seen.n++;
@@ -70,21 +68,17 @@ int __wrap_bus_request_pb(struct bus_conn *c, uint32_t method, const ProtobufCMe
     return 0;
 }
 
-int __wrap_bus_send_pb(struct bus_stream *s, const ProtobufCMessage *m) {
-    (void) s, (void) m;
+int __wrap_bus_send_pb(struct bus_stream *, const ProtobufCMessage *) {
     return 0;
 }
 
-void __wrap_bus_cancel(struct bus_stream *s) {
-    (void) s;
+void __wrap_bus_cancel(struct bus_stream *) {
 }
 
-void __wrap_bus_stream_urgent(struct bus_stream *s) {
-    (void) s;
+void __wrap_bus_stream_urgent(struct bus_stream *) {
 }
 
-void __wrap_events_note(struct events *e, const struct change *c) {
-    (void) e;
+void __wrap_events_note(struct events *, const struct change *c) {
     snprintf(seen.event, sizeof seen.event, "%s", c->text);
 }
 
@@ -93,9 +87,8 @@ void __wrap_bus_fail(struct bus_stream *s, int code, const char *fmt, ...) {
     seen.failure = code;
 }
 
-void __wrap_api__write(struct sched *s, struct bus_stream *stream, Orlop__Entry__WhatCase what,
-                       const ProtobufCMessage *req, const Orlop__RequestId *id) {
-    (void) s, (void) stream, (void) what, (void) req, (void) id;
+void __wrap_api__write(struct sched *, struct bus_stream *, Orlop__Entry__WhatCase,
+                       const ProtobufCMessage *, const Orlop__RequestId *) {
     seen.writes++;
 }
 

@@ -319,8 +319,7 @@ static void test_a_tenant_has_only_its_own_files_decrypted(void **state) {
 }
 
 /* A rollback would make its node the home of that volume, whoever has it. */
-static void test_the_files_of_a_container_name_no_volume(void **state) {
-    (void) state;
+static void test_the_files_of_a_container_name_no_volume(void **) {
     char tree[SNAPS_DIGEST_MAX];
     Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
     Orlop__SnapPart part = ORLOP__SNAP_PART__INIT, *parts[] = {&part};
@@ -375,7 +374,7 @@ static void test_a_volume_comes_back_with_the_largest_size_it_had(void **state) 
     assert_int_equal(locality_record_volume_node(&f->state, "shop_data", "node", 64 << 20), 0);
     assert_int_equal(add(f, (struct order){"", .hour = 1, .manifest = &s.app}).code, 0);
     arena_init(&a, 1 << 20);
-    (void) !rollback_plan(&a, &f->state, snaps_find(&f->state, "s1"), &r, &err);
+    (void) rollback_plan(&a, &f->state, snaps_find(&f->state, "s1"), &r, &err);
     assert_string_equal(err.text, "");
     assert_int_equal(r.swap->fills[0]->limit_bytes, 64 << 20);
     arena_fini(&a);

@@ -15,8 +15,7 @@
 
 enum { MINUTE_MS = 60000 };
 
-static void test_backoff(void **state) {
-    (void) state;
+static void test_backoff(void **) {
     assert_int_equal(source_poll_delay_ms(MINUTE_MS, 0), MINUTE_MS);
     assert_int_equal(source_poll_delay_ms(MINUTE_MS, 1), MINUTE_MS);
     assert_int_equal(source_poll_delay_ms(MINUTE_MS, 3), 4 * MINUTE_MS);
@@ -30,7 +29,7 @@ static void test_backoff(void **state) {
 
 /* --- settings and requests ------------------------------------------------------------------- */
 
-static void test_status_urls(void **state) {
+static void test_status_urls(void **) {
     static const struct {
         char *provider, *repository, *api, *expected;
     } cases[] = {
@@ -46,7 +45,6 @@ static void test_status_urls(void **state) {
         {"gitea", "git@tea.test:a/b", "https://web.test/api/v1/",
          "https://web.test/api/v1/repos/a/b"},
     };
-    (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         Orlop__SourceSettings m = ORLOP__SOURCE_SETTINGS__INIT;
         char url[SOURCE_STATUS_URL_MAX];
@@ -69,9 +67,8 @@ static int check(char *provider, char *token, char *repository, char *api) {
     return source_status_check(&m, &credentials, NULL);
 }
 
-static void test_invalid_settings(void **state) {
+static void test_invalid_settings(void **) {
     char *repository = "https://git.test/a/b";
-    (void) state;
     assert_int_equal(check("", "", "https://git.test/b", ""), 0);
     assert_int_equal(check("gitea", "t", repository, "https://[::1]:3000/api/v1"), 0);
     assert_int_equal(check("", "t", repository, ""), -EINVAL);
@@ -89,8 +86,7 @@ static int64_t retry_ms(int32_t status, int64_t retry_after_s, unsigned failures
     return status_request_retry_ms(&r, failures);
 }
 
-static void test_only_temporary_failures_are_retried(void **state) {
-    (void) state;
+static void test_only_temporary_failures_are_retried(void **) {
     assert_int_equal(retry_ms(0, 0, 1), 1000);
     assert_int_equal(retry_ms(503, 0, 100), 5 * MINUTE_MS);
     assert_int_equal(retry_ms(403, 60, 1), MINUTE_MS);
@@ -139,9 +135,8 @@ static void expect_report(struct history *h, const char *deploying, const char *
     status_tracker_mark_done(&h->tracker, &report);
 }
 
-static void test_success_is_final_until_the_next_deployment(void **state) {
+static void test_success_is_final_until_the_next_deployment(void **) {
     struct history h = {0};
-    (void) state;
     expect_report(&h, "a", "a", STATUS_PENDING);
     add_run(&h, "a", "deployed", COMMIT_ROLLING_OUT);
     expect_report(&h, NULL, NULL, STATUS_NONE);
@@ -154,9 +149,8 @@ static void test_success_is_final_until_the_next_deployment(void **state) {
     expect_report(&h, NULL, "a", STATUS_REJECTED);
 }
 
-static void test_no_commit_stays_pending(void **state) {
+static void test_no_commit_stays_pending(void **) {
     struct history h = {0};
-    (void) state;
     expect_report(&h, "skipped", "skipped", STATUS_PENDING);
     add_run(&h, "replaced", "deployed", COMMIT_CHANGED);
     add_run(&h, "crashes", "deployed", COMMIT_FAILED);
@@ -167,9 +161,8 @@ static void test_no_commit_stays_pending(void **state) {
     assert_int_equal(h.tracker.n, 0);
 }
 
-static void test_a_new_leader_reports_only_results(void **state) {
+static void test_a_new_leader_reports_only_results(void **) {
     struct history h = {0};
-    (void) state;
     add_run(&h, "old", "deployed", COMMIT_CHANGED);
     add_run(&h, "a", "deployed", COMMIT_DEGRADED);
     expect_report(&h, NULL, NULL, STATUS_NONE);

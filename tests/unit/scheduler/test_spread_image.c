@@ -51,20 +51,16 @@ static struct {
 const struct feature images_feature = {0};
 const struct feature *const sched_features[SCHED_FEATURES_MAX + 1] = {&images_feature};
 
-bool local_images_forbid_pull(const struct state *s, const char *digest) {
-    (void) s, (void) digest;
+bool local_images_forbid_pull(const struct state *, const char *) {
     return false;
 }
-const Orlop__ImageName *images_find_imported(const struct state *s, const char *image,
-                                             const char *digest) {
-    (void) s, (void) image, (void) digest;
+const Orlop__ImageName *images_find_imported(const struct state *, const char *, const char *) {
     return NULL;
 }
 
 /* --- the bus --- */
 
-struct bus_conn *agents_conn(const struct agents *a, const char *node) {
-    (void) a;
+struct bus_conn *agents_conn(const struct agents *, const char *node) {
     for (size_t i = 0; i < NODES; i++)
         if (str_eq(node, names[i])) return &f.conns[i];
     return NULL;
@@ -72,8 +68,7 @@ struct bus_conn *agents_conn(const struct agents *a, const char *node) {
 struct bus_conn *bus_stream_conn(struct bus_stream *s) {
     return s->conn;
 }
-struct bus_peer bus_conn_peer(const struct bus_conn *c) {
-    (void) c;
+struct bus_peer bus_conn_peer(const struct bus_conn *) {
     return (struct bus_peer){0};
 }
 void bus_stream_accept(struct bus_stream *s, const struct bus_stream_ops *ops, void *ctx) {
@@ -85,15 +80,13 @@ static struct bus_stream *open_stream(struct bus_conn *c, uint32_t method) {
     f.streams[f.n] = (struct bus_stream){.conn = c, .method = method};
     return &f.streams[f.n++];
 }
-int bus_request_pb(struct bus_conn *c, uint32_t method, const ProtobufCMessage *m,
+int bus_request_pb(struct bus_conn *c, uint32_t method, const ProtobufCMessage *,
                    const struct bus_stream_ops *ops, void *ctx, struct bus_stream **ret) {
-    (void) m;
     *ret = open_stream(c, method);
     bus_stream_accept(*ret, ops, ctx);
     return 0;
 }
-int bus_send_pb(struct bus_stream *s, const ProtobufCMessage *m) {
-    (void) m;
+int bus_send_pb(struct bus_stream *s, const ProtobufCMessage *) {
     return s->code ? -EPIPE : 0;
 }
 void bus_fail(struct bus_stream *s, int code, const char *fmt, ...) {
@@ -103,14 +96,12 @@ void bus_fail(struct bus_stream *s, int code, const char *fmt, ...) {
 void bus_cancel(struct bus_stream *s) {
     bus_fail(s, -ECANCELED, "cancelled");
 }
-void bus_relay(struct bus_stream *a, struct bus_stream *b) {
-    (void) a, (void) b;
+void bus_relay(struct bus_stream *, struct bus_stream *) {
 }
 void bus_observe(struct bus_stream *s, const struct bus_stream_ops *ops, void *ctx) {
     bus_stream_accept(s, ops, ctx);
 }
-void bus_end(struct bus_stream *s) {
-    (void) s;
+void bus_end(struct bus_stream *) {
 }
 
 bool roles_may_act_as_node(const struct bus_peer *p, const char *node) {
@@ -122,9 +113,7 @@ bool image_authz_node_may_fetch(const struct sched *s, const char *node, const c
 bool image_authz_task_uses(const struct task *t, const char *digest) {
     return t && digest;
 }
-struct node *state_node(const struct state *s, const char *name) {
-    (void) s;
-    (void) name;
+struct node *state_node(const struct state *, const char *) {
     return NULL; /* no address: by the scheduler */
 }
 
@@ -163,8 +152,7 @@ static struct bus_stream *offer_to(size_t node) {
     return NULL;
 }
 
-static int setup(void **state) {
-    (void) state;
+static int setup(void **) {
     memset(&f, 0, sizeof f);
     f.sched.loop = &f.loop;
     f.sched.feature_data[0] = &f.images;
@@ -178,8 +166,7 @@ static int setup(void **state) {
     return uv_loop_init(&f.loop);
 }
 
-static int teardown(void **state) {
-    (void) state;
+static int teardown(void **) {
     distribute_close(&f.sched);
     settle();
     map_fini(&f.sched.state.nodes);
@@ -188,8 +175,7 @@ static int teardown(void **state) {
     return uv_loop_close(&f.loop);
 }
 
-static void time_is_up(uv_handle_t *h, void *ctx) {
-    (void) ctx;
+static void time_is_up(uv_handle_t *h, void *) {
     if (h->type == UV_TIMER && uv_is_active(h)) ((uv_timer_t *) h)->timer_cb((uv_timer_t *) h);
 }
 
@@ -198,8 +184,7 @@ static void say_ready(struct bus_stream *offer) {
     offer->ops->data(offer->ctx, offer, (const uint8_t *) "", 0);
 }
 
-static void test_who_is_silent_keeps_no_image_from_others(void **state) {
-    (void) state;
+static void test_who_is_silent_keeps_no_image_from_others(void **) {
     (void) want();
     assert_non_null(offer_to(TAKEN));
     uv_walk(&f.loop, time_is_up, NULL);
@@ -212,8 +197,7 @@ static void test_who_is_silent_keeps_no_image_from_others(void **state) {
     assert_non_null(offer_to(HONEST));
 }
 
-static void test_who_refuses_keeps_no_image_from_others(void **state) {
-    (void) state;
+static void test_who_refuses_keeps_no_image_from_others(void **) {
     struct bus_stream *first = want();
     bus_fail(offer_to(TAKEN), -EBUSY, "no");
     settle();
@@ -224,8 +208,7 @@ static void test_who_refuses_keeps_no_image_from_others(void **state) {
     assert_non_null(offer_to(HONEST));
 }
 
-static void test_who_sends_nonsense_keeps_no_image_from_others(void **state) {
-    (void) state;
+static void test_who_sends_nonsense_keeps_no_image_from_others(void **) {
     for (int i = 0; i < 2; i++) {
         struct bus_stream *asked = want();
         if (offer_to(HONEST)) return;

@@ -258,7 +258,7 @@ static bool says_imported_often(struct bus_stream *s, uint32_t method) {
         if (round)
             bus_respond_pb(s, &m.base);
         else
-            (void) !bus_send_pb(s, &m.base);
+            (void) bus_send_pb(s, &m.base);
     }
     return method == ORLOP__METHOD__IMAGE_IMPORT;
 }
@@ -308,7 +308,7 @@ static void test_taken_node_gives_a_digest_no_other_meaning(void **state) {
 }
 
 static bool says_nothing_first(struct bus_stream *s, uint32_t method) {
-    if (method == ORLOP__METHOD__IMAGE_PULL) (void) !bus_send(s, "", 0);
+    if (method == ORLOP__METHOD__IMAGE_PULL) (void) bus_send(s, "", 0);
     return says_pulled(s, method);
 }
 

@@ -23,11 +23,10 @@ static bool says_error(struct bus_stream *s, uint32_t method) {
 }
 
 /* A list of a million empty things: small on the wire, and more than the scheduler has room for. */
-static bool says_too_much(struct bus_stream *s, uint32_t method) {
+static bool says_too_much(struct bus_stream *s, uint32_t) {
     static uint8_t list[2 << 20];
-    (void) method;
     for (size_t i = 0; i < sizeof list; i += 2) list[i] = 1 << 3 | 2;
-    (void) !bus_send(s, list, sizeof list);
+    (void) bus_send(s, list, sizeof list);
     bus_end(s);
     return true;
 }
@@ -73,11 +72,10 @@ static void test_taken_node_fails_nobody_who_reads(void **state) {
 }
 
 /* It fits into a message, but not beside anything else. */
-static bool says_long_path(struct bus_stream *s, uint32_t method) {
+static bool says_long_path(struct bus_stream *s, uint32_t) {
     static char path[BUS_FRAME_MAX - 22];
     Orlop__VolumeInfo v = ORLOP__VOLUME_INFO__INIT, *all[] = {&v};
     Orlop__VolumeListAnswer m = ORLOP__VOLUME_LIST_ANSWER__INIT;
-    (void) method;
     v.name = "data";
     v.path = memset(path, 'x', sizeof path - 1);
     m.volumes = all;
@@ -119,7 +117,7 @@ static bool says_much_and_stays(struct bus_stream *s, uint32_t method) {
     static uint8_t unknown[500000];
     for (size_t i = 0; i < sizeof unknown; i += 2) unknown[i] = 15 << 3;
     (void) says_nothing(s, method);
-    (void) !bus_send(s, unknown, sizeof unknown);
+    (void) bus_send(s, unknown, sizeof unknown);
     return true;
 }
 
@@ -650,9 +648,8 @@ static bool says_any_word(struct bus_stream *s, uint32_t method) {
     return true;
 }
 
-static bool says_empty_list(struct bus_stream *s, uint32_t method) {
+static bool says_empty_list(struct bus_stream *s, uint32_t) {
     static const Orlop__Empty none = ORLOP__EMPTY__INIT;
-    (void) method;
     bus_respond_pb(s, &none.base);
     return true;
 }

@@ -318,8 +318,7 @@ static void test_a_viewers_request_counts_before_it_is_decoded(void **state) {
     members_forget(&viewer, false);
 }
 
-static void hold(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
-    (void) ctx, (void) body, (void) len;
+static void hold(void *, struct bus_stream *s, const uint8_t *, size_t) {
     bus_stream_hold(s);
 }
 

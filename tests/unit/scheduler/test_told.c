@@ -32,8 +32,7 @@ static int admit_scale(char *app, uint32_t replicas, struct err *why) {
 }
 
 /* By what it brings, by how often, and beside what is there already. */
-static void test_tasks_larger_than_a_node_takes_are_refused(void **unused) {
-    (void) unused;
+static void test_tasks_larger_than_a_node_takes_are_refused(void **) {
     static struct large a, b;
     struct err why;
     make_large(&a, "a", 21, CONFIGS);
@@ -59,8 +58,7 @@ static void test_tasks_larger_than_a_node_takes_are_refused(void **unused) {
 }
 
 /* Many apps on one node, though the cluster has room. */
-static void test_a_node_that_is_told_enough_gets_no_more(void **unused) {
-    (void) unused;
+static void test_a_node_that_is_told_enough_gets_no_more(void **) {
     Orlop__Service web = ORLOP__SERVICE__INIT;
     struct spec_service def = {.def = &web, .task_bytes = 1 << 20};
     struct node n = {.name = "n1", .told_bytes = 2 * LIMIT_NODE_TASKS_BYTES - def.task_bytes};
@@ -74,8 +72,7 @@ static void test_a_node_that_is_told_enough_gets_no_more(void **unused) {
                         "allows 40 MiB, and 39 are in use");
 }
 
-static void test_a_view_larger_than_nodes_take_is_refused(void **unused) {
-    (void) unused;
+static void test_a_view_larger_than_nodes_take_is_refused(void **) {
     static struct large a, b;
     static char target[201];
     struct err why;
@@ -171,10 +168,9 @@ static struct task *web_of(const char *app, uint32_t slot) {
     return state_newest(state_service(&state, app, "web"), slot);
 }
 
-static void test_tenants_leave_room_on_each_node(void **unused) {
+static void test_tenants_leave_room_on_each_node(void **) {
     static struct large a;
     struct err why = {0};
-    (void) unused;
     make_cluster(5);
     make_on_n0(&a, "acme", "a", 41, CONFIGS);
     assert_int_equal(up_with(&a, NULL, true), 0);
@@ -192,11 +188,10 @@ static void test_tenants_leave_room_on_each_node(void **unused) {
 }
 
 /* They are kept for their logs, each with its definition. */
-static void test_a_tenants_ended_containers_do_not_overwhelm_a_node(void **unused) {
+static void test_a_tenants_ended_containers_do_not_overwhelm_a_node(void **) {
     static struct large a;
     static char *names[] = {"a", "b", "c", "d"}, *images[] = {"image:1", "image:2", "image:3"};
     static char text[968], keys[LINKS][16];
-    (void) unused;
     const struct node *n = make_cluster(1);
     memset(text, 'a', sizeof text - 1);
     for (size_t i = 0; i < array_len(names) * array_len(images); i++) {
@@ -214,9 +209,8 @@ static void test_a_tenants_ended_containers_do_not_overwhelm_a_node(void **unuse
 }
 
 /* A node whose Report is refused never gets the set that would make it shorter. */
-static void test_tenants_small_containers_fit_into_a_report(void **unused) {
+static void test_tenants_small_containers_fit_into_a_report(void **) {
     static struct large a;
-    (void) unused;
     const struct node *n = make_cluster(1);
     make_on_n0(&a, "acme", "a", 4097, 0);
     assert_int_equal(up_with(&a, NULL, false), 0);
@@ -230,11 +224,10 @@ static void test_tenants_small_containers_fit_into_a_report(void **unused) {
 }
 
 /* Each container is told the newest ones. */
-static void test_a_tenants_later_logins_do_not_overwhelm_a_node(void **unused) {
+static void test_a_tenants_later_logins_do_not_overwhelm_a_node(void **) {
     static struct large a;
     static char token[CHECK_LOGIN_BYTES];
     Orlop__RegistryLogin login = ORLOP__REGISTRY_LOGIN__INIT;
-    (void) unused;
     make_cluster(5);
     login.registry = "reg.example";
     login.user = "me";
@@ -247,7 +240,7 @@ static void test_a_tenants_later_logins_do_not_overwhelm_a_node(void **unused) {
     assert_int_equal(up_with(&a, &login, false), 0);
 }
 
-static void test_a_login_that_overtakes_a_plan_does_not_overwhelm_a_node(void **unused) {
+static void test_a_login_that_overtakes_a_plan_does_not_overwhelm_a_node(void **) {
     static struct large a;
     static struct plan p;
     static char token[CHECK_LOGIN_BYTES];
@@ -255,7 +248,6 @@ static void test_a_login_that_overtakes_a_plan_does_not_overwhelm_a_node(void **
     Orlop__AppApplyRequest r = ORLOP__APP_APPLY_REQUEST__INIT;
     Orlop__EntryBatch b = ORLOP__ENTRY_BATCH__INIT;
     Orlop__RequestId id;
-    (void) unused;
     const struct node *n = make_cluster(5);
     login.registry = "reg.example";
     login.user = login.password = memset(token, 'a', sizeof token - 1);
@@ -315,9 +307,8 @@ static void annotate(struct large *l) {
     l->web.n_external_links = 0;
 }
 
-static void test_a_tenants_changes_in_place_do_not_overwhelm_a_node(void **unused) {
+static void test_a_tenants_changes_in_place_do_not_overwhelm_a_node(void **) {
     static struct large a;
-    (void) unused;
     const struct node *n = make_cluster(8);
     make_on_n0(&a, "acme", "a", 70, 0);
     assert_int_equal(create(&a, false), 0);
@@ -331,9 +322,8 @@ static void test_a_tenants_changes_in_place_do_not_overwhelm_a_node(void **unuse
     assert_int_equal(web_of("acme@a", 1)->def->def->n_annotations, LINKS / 10);
 }
 
-static void test_a_tenants_copies_do_not_overwhelm_a_node(void **unused) {
+static void test_a_tenants_copies_do_not_overwhelm_a_node(void **) {
     static struct large a;
-    (void) unused;
     make_cluster(5);
     make_on_n0(&a, "acme", "a", 30, 0);
     annotate(&a);
@@ -342,11 +332,10 @@ static void test_a_tenants_copies_do_not_overwhelm_a_node(void **unused) {
 }
 
 /* Each alias that is the old name becomes the new one. */
-static void test_a_tenants_longer_names_do_not_overwhelm_a_node(void **unused) {
+static void test_a_tenants_longer_names_do_not_overwhelm_a_node(void **) {
     static struct large a;
     static char *aliases[LIMIT_LIST], *old = "c", name[201];
     Orlop__AppLifeRequest r = ORLOP__APP_LIFE_REQUEST__INIT;
-    (void) unused;
     make_cluster(5);
     make_on_n0(&a, "acme", "b", 1, 0);
     add_links(&a, 8, old);
@@ -376,13 +365,12 @@ static void test_a_tenants_longer_names_do_not_overwhelm_a_node(void **unused) {
 }
 
 /* Nodes get the names with their placeholders filled in. */
-static void test_a_tenants_placeholders_do_not_overwhelm_a_node(void **unused) {
+static void test_a_tenants_placeholders_do_not_overwhelm_a_node(void **) {
     enum { MOUNTS = 180 };
     static struct large a;
     static Orlop__Mount mounts[MOUNTS], *list[MOUNTS];
     static char targets[MOUNTS][16], service[CHECK_NAME_MAX + 1];
     Orlop__Volume v = ORLOP__VOLUME__INIT, *volumes = &v;
-    (void) unused;
     const struct node *n = make_cluster(5);
     make_on_n0(&a, "acme", "a", 420, 0);
     v.key = "v";
@@ -403,11 +391,10 @@ static void test_a_tenants_placeholders_do_not_overwhelm_a_node(void **unused) {
 }
 
 /* Their containers may take a day to end. */
-static void test_a_tenant_piles_up_nothing_that_is_being_removed(void **unused) {
+static void test_a_tenant_piles_up_nothing_that_is_being_removed(void **) {
     static struct large a;
     Orlop__AppRemoveRequest r = ORLOP__APP_REMOVE_REQUEST__INIT;
     char name[16], full[TENANT_FULL_MAX];
-    (void) unused;
     make_cluster(1);
     for (int i = 0; i <= 2 * QUOTA_APPS_MAX; i++) {
         snprintf(name, sizeof name, "a%d", i);
@@ -433,11 +420,10 @@ static void test_a_tenant_piles_up_nothing_that_is_being_removed(void **unused) 
 }
 
 /* What has ended stays there for its logs; and a node that was taken over need not say that something has. */
-static void test_a_node_that_a_service_has_left_learns_no_later_login(void **unused) {
+static void test_a_node_that_a_service_has_left_learns_no_later_login(void **) {
     static struct large a;
     static char token[CHECK_LOGIN_BYTES];
     Orlop__RegistryLogin login = ORLOP__REGISTRY_LOGIN__INIT;
-    (void) unused;
     const struct node *n = make_cluster(1);
     login.registry = "reg.example";
     login.user = "me";
@@ -458,10 +444,9 @@ static void test_a_node_that_a_service_has_left_learns_no_later_login(void **unu
 }
 
 /* While its containers take their time to end, nodes still know a service in their networks. */
-static void test_links_that_count_for_nothing_are_few(void **unused) {
+static void test_links_that_count_for_nothing_are_few(void **) {
     static struct large a;
     static char target[201];
-    (void) unused;
     const struct node *n = make_cluster(1);
     memset(target, 'a', sizeof target - 1);
     make_on_n0(&a, "acme", "a", 1, 0);
@@ -477,9 +462,8 @@ static void test_links_that_count_for_nothing_are_few(void **unused) {
 }
 
 /* Replicas that wait are in none of the networks that old containers hold. */
-static void test_a_node_that_comes_back_gets_its_set(void **unused) {
+static void test_a_node_that_comes_back_gets_its_set(void **) {
     static struct large a;
-    (void) unused;
     struct node *n = make_cluster(1);
     for (unsigned round = 0; round < 5; round++) {
         make_on_n0(&a, "acme", "a", round < 4 ? round + 1 : LIMIT_REPLICAS, 0);

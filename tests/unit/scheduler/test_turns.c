@@ -315,9 +315,8 @@ static void test_no_tenant_has_each_turn_of_dry_runs(void **state) {
     assert_int_equal(dry_down("globex@shop"), 0);
 }
 
-static bool warn_for_an_hour(const struct state *s, const char *app, const struct client *c,
-                             struct bus_stream *stream) {
-    (void) s, (void) app, (void) c, (void) stream;
+static bool warn_for_an_hour(const struct state *, const char *, const struct client *,
+                             struct bus_stream *) {
     seen.spent_s += HOUR_MS / 1000;
     return false;
 }

@@ -19,8 +19,7 @@ static Orlop__UsageAccount *account_at(struct arena *a, int64_t ms) {
     return usage_account_advance(a, &m, ms, NULL);
 }
 
-static void test_a_reservation_is_split_at_midnight(void **state) {
-    (void) state;
+static void test_a_reservation_is_split_at_midnight(void **) {
     SCOPED_ARENA(a, 1 << 20);
     const Orlop__UsageAccount *m =
         usage_account_advance(&a, account_at(&a, midnight_ms - 1000), midnight_ms + 3000, &used);
@@ -33,8 +32,7 @@ static void test_a_reservation_is_split_at_midnight(void **state) {
     assert_int_equal(m->days[1]->cpu_usec, 7);
 }
 
-static void test_a_wrong_clock_neither_erases_nor_adds_usage(void **state) {
-    (void) state;
+static void test_a_wrong_clock_neither_erases_nor_adds_usage(void **) {
     SCOPED_ARENA(a, 1 << 20);
     const Orlop__UsageAccount *m = account_at(&a, midnight_ms);
     m = usage_account_advance(&a, m, midnight_ms + 1000, &used);
@@ -46,8 +44,7 @@ static void test_a_wrong_clock_neither_erases_nor_adds_usage(void **state) {
     assert_true(m->days[0]->sent_bytes == UINT64_MAX);
 }
 
-static void test_only_the_newest_days_are_kept(void **state) {
-    (void) state;
+static void test_only_the_newest_days_are_kept(void **) {
     SCOPED_ARENA(a, 64 << 20);
     const Orlop__UsageAccount *m = account_at(&a, midnight_ms);
     for (int64_t day = 0; day < USAGE_DAYS_KEPT + 5; day++)

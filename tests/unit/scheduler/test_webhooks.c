@@ -46,10 +46,9 @@ static void test_they_are_few_and_in_the_snapshot(void **state) {
     state_fini(&restored);
 }
 
-static void test_filters_and_the_host(void **state) {
+static void test_filters_and_the_host(void **) {
     Orlop__StoredWebhook m = webhook("w");
     int len;
-    (void) state;
     const char *host = webhook_host(m.url, &len);
     assert_int_equal(len, strlen("hooks.example.org:8443"));
     assert_memory_equal(host, "hooks.example.org:8443", (size_t) len);
@@ -67,11 +66,10 @@ static void test_filters_and_the_host(void **state) {
 }
 
 /* The signature is that of Python's hmac. */
-static void test_a_letter_is_json_and_signed(void **state) {
+static void test_a_letter_is_json_and_signed(void **) {
     const Orlop__StoredWebhook m = webhook("w");
     Orlop__Event e = ORLOP__EVENT__INIT;
     struct webhook_post post;
-    (void) state;
     e.kind = "task.failed";
     e.time_unix_ms = 1700000000007;
     e.app = "acme@shop";
@@ -89,10 +87,9 @@ static void test_a_letter_is_json_and_signed(void **state) {
                         "webhook-signature: v1,JnlKG50DpkV6fvjpaeZNlJ2x+Wk1XppCQ9qKN3ZdkDE=");
 }
 
-static void test_chat_messages_contain_no_markup(void **state) {
+static void test_chat_messages_contain_no_markup(void **) {
     Orlop__Event e = ORLOP__EVENT__INIT;
     char longest[3000] = "";
-    (void) state;
     e.kind = "problem.opened";
     e.severity = "critical";
     e.app = "shop";
@@ -125,9 +122,8 @@ static void test_chat_messages_contain_no_markup(void **state) {
     assert_true(strlen(cut->body) < 2000);
 }
 
-static void test_pauses_grow_and_end(void **state) {
+static void test_pauses_grow_and_end(void **) {
     struct webhook_result r = {.status = 503};
-    (void) state;
     assert_int_equal(payload_retry_delay_ms(1, &r), 1000);
     for (unsigned i = 2; i < PAYLOAD_TRIES; i++)
         assert_true(payload_retry_delay_ms(i, &r) > payload_retry_delay_ms(i - 1, &r));
@@ -141,12 +137,11 @@ static void test_pauses_grow_and_end(void **state) {
 }
 
 /* It is closed before its loop has a turn: nothing is sent. */
-static void test_the_queue_is_bounded(void **state) {
+static void test_the_queue_is_bounded(void **) {
     const Orlop__StoredWebhook m = ORLOP__STORED_WEBHOOK__INIT;
     const Orlop__Event e = ORLOP__EVENT__INIT;
     Orlop__WebhookInfo info = ORLOP__WEBHOOK_INFO__INIT;
     uv_loop_t loop;
-    (void) state;
     assert_int_equal(uv_loop_init(&loop), 0);
     struct delivery_queue *c = delivery_new(&loop, &m);
     for (int i = 0; i < DELIVERY_QUEUE_MAX + 5; i++) delivery_add(c, payload_new(&e, "msg_1", ""));
@@ -158,11 +153,10 @@ static void test_the_queue_is_bounded(void **state) {
     assert_int_equal(info.dropped, 5);
 }
 
-static void test_tenants_push_out_no_event_of_the_cluster(void **state) {
+static void test_tenants_push_out_no_event_of_the_cluster(void **) {
     const Orlop__StoredWebhook m = ORLOP__STORED_WEBHOOK__INIT;
     Orlop__Event e = ORLOP__EVENT__INIT;
     uv_loop_t loop;
-    (void) state;
     assert_int_equal(uv_loop_init(&loop), 0);
     struct delivery_queue *c = delivery_new(&loop, &m);
     struct webhook_payload *tried = payload_new(&e, "msg_1", "");
@@ -176,11 +170,10 @@ static void test_tenants_push_out_no_event_of_the_cluster(void **state) {
     assert_int_equal(uv_loop_close(&loop), 0);
 }
 
-static void test_critical_alerts_overtake_the_queue(void **state) {
+static void test_critical_alerts_overtake_the_queue(void **) {
     const Orlop__StoredWebhook m = ORLOP__STORED_WEBHOOK__INIT;
     Orlop__Event e = ORLOP__EVENT__INIT;
     uv_loop_t loop;
-    (void) state;
     assert_int_equal(uv_loop_init(&loop), 0);
     struct delivery_queue *c = delivery_new(&loop, &m);
     struct webhook_payload *oldest = payload_new(&e, "oldest", "");

@@ -72,24 +72,20 @@ typeof(store_when_drained) __wrap_store_when_drained;
 typeof(clock_gettime) __real_clock_gettime, __wrap_clock_gettime;
 typeof(strcmp) __real_strcmp, __wrap_strcmp;
 
-void __wrap_bus_stream_accept(struct bus_stream *s, const struct bus_stream_ops *ops, void *ctx) {
-    (void) s;
+void __wrap_bus_stream_accept(struct bus_stream *, const struct bus_stream_ops *ops, void *ctx) {
     seen.ops = ops;
     seen.ctx = ctx;
 }
 
-int __wrap_bus_send(struct bus_stream *s, const void *body, size_t len) {
-    (void) s, (void) body, (void) len;
+int __wrap_bus_send(struct bus_stream *, const void *, size_t) {
     return 0;
 }
 
-void __wrap_bus_end(struct bus_stream *s) {
-    (void) s;
+void __wrap_bus_end(struct bus_stream *) {
     seen.answers++;
 }
 
-void __wrap_bus_respond_pb(struct bus_stream *s, const ProtobufCMessage *m) {
-    (void) m;
+void __wrap_bus_respond_pb(struct bus_stream *s, const ProtobufCMessage *) {
     __wrap_bus_end(s);
 }
 
@@ -98,22 +94,19 @@ void __wrap_bus_fail(struct bus_stream *s, int code, const char *fmt, ...) {
     seen.code = code;
 }
 
-const char *__wrap_forward_local_node(const struct sched *s, struct bus_stream *stream) {
-    (void) s, (void) stream;
+const char *__wrap_forward_local_node(const struct sched *, struct bus_stream *) {
     return NULL;
 }
 
-int __wrap_sched_propose(struct sched *s, Orlop__Entry *const *entries, size_t n, sched_cb cb,
+int __wrap_sched_propose(struct sched *, Orlop__Entry *const *entries, size_t, sched_cb cb,
                          void *ctx) {
-    (void) s, (void) n;
     apply_one(entries[0]->what_case, entries[0]->app_apply);
     seen.applied = cb;
     seen.ctx = ctx;
     return 0;
 }
 
-void __wrap_store_when_drained(struct store *s, store_drained_cb cb, void *ctx) {
-    (void) s;
+void __wrap_store_when_drained(struct store *, store_drained_cb cb, void *ctx) {
     cb(ctx, sched.state.applied_idx + 1);
 }
 
@@ -138,14 +131,12 @@ size_t *logs_asked; /* NULL: no node is connected */
 typeof(agents_conn) __wrap_agents_conn;
 typeof(bus_request_pb) __wrap_bus_request_pb;
 
-struct bus_conn *__wrap_agents_conn(const struct agents *a, const char *node) {
-    (void) a, (void) node;
+struct bus_conn *__wrap_agents_conn(const struct agents *, const char *) {
     return (void *) logs_asked;
 }
 
-int __wrap_bus_request_pb(struct bus_conn *c, uint32_t method, const ProtobufCMessage *m,
-                          const struct bus_stream_ops *ops, void *ctx, struct bus_stream **ret) {
-    (void) c, (void) ops, (void) ctx, (void) ret;
+int __wrap_bus_request_pb(struct bus_conn *, uint32_t method, const ProtobufCMessage *m,
+                          const struct bus_stream_ops *, void *, struct bus_stream **) {
     assert_int_equal(method, ORLOP__METHOD__LOGS);
     *logs_asked += ((const Orlop__LogsRequest *) (const void *) m)->n_tasks;
     return -ENOENT;

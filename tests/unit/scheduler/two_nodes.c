@@ -55,9 +55,8 @@ bool says_pulled(struct bus_stream *s, uint32_t method) {
     return method == ORLOP__METHOD__IMAGE_PULL;
 }
 
-bool says_nothing(struct bus_stream *s, uint32_t method) {
+bool says_nothing(struct bus_stream *s, uint32_t) {
     static const struct bus_stream_ops ignored = {0};
-    (void) method;
     bus_stream_accept(s, &ignored, NULL);
     return true;
 }
@@ -162,18 +161,15 @@ char *run_on(struct members *w, char *name, const char *node, Orlop__Service ser
     return run_as(w, w->root, name, node, service, 1)->tasks[0]->task;
 }
 
-void on_followed(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
-    (void) s, (void) body, (void) len;
+void on_followed(void *ctx, struct bus_stream *, const uint8_t *, size_t) {
     *(int *) ctx = 1;
 }
 
-void on_followed_closed(void *ctx, struct bus_stream *s, const struct err *err) {
-    (void) s;
+void on_followed_closed(void *ctx, struct bus_stream *, const struct err *err) {
     *(int *) ctx = err->code;
 }
 
-void on_flood_closed(void *ctx, struct bus_stream *s, const struct err *err) {
-    (void) ctx, (void) s;
+void on_flood_closed(void *, struct bus_stream *, const struct err *err) {
     flood.open--;
     if (err->code) flood.refused = *err;
 }

@@ -193,23 +193,19 @@ static void kill_at_each_change(int (*killed)(void), int (*next)(void)) {
     }
 }
 
-static void test_killed_swap_continues(void **state) {
-    (void) state;
+static void test_killed_swap_continues(void **) {
     kill_at_each_change(swap, swap);
 }
 
-static void test_killed_swap_is_undone(void **state) {
-    (void) state;
+static void test_killed_swap_is_undone(void **) {
     kill_at_each_change(swap, undo);
 }
 
-static void test_killed_undo_continues(void **state) {
-    (void) state;
+static void test_killed_undo_continues(void **) {
     kill_at_each_change(undo, undo);
 }
 
-static void test_mount_is_missing_after_a_reboot(void **state) {
-    (void) state;
+static void test_mount_is_missing_after_a_reboot(void **) {
     bool more = true;
     for (unsigned change = 1; more; change++) {
         prepare(MOUNTS_BELOW);
@@ -222,8 +218,7 @@ static void test_mount_is_missing_after_a_reboot(void **state) {
     }
 }
 
-static void test_undo_waits_for_the_disk(void **state) {
-    (void) state;
+static void test_undo_waits_for_the_disk(void **) {
     prepare(MOUNT_AT_TOP);
     OK(stage());
     OK(swap());
@@ -235,8 +230,7 @@ static void test_undo_waits_for_the_disk(void **state) {
     expect_finally(current);
 }
 
-static void test_undo_waits_for_the_parent_disk(void **state) {
-    (void) state;
+static void test_undo_waits_for_the_parent_disk(void **) {
     prepare(0);
     OK(rename("project", "disk"));
     bind_directory("disk", "project");
@@ -250,9 +244,8 @@ static void test_undo_waits_for_the_parent_disk(void **state) {
     expect_finally(current);
 }
 
-static void test_undo_after_the_app_deleted_empty_directories(void **state) {
+static void test_undo_after_the_app_deleted_empty_directories(void **) {
     glob_t found;
-    (void) state;
     prepare(MOUNT_AT_TOP);
     OK(stage());
     OK(swap());
@@ -263,8 +256,7 @@ static void test_undo_after_the_app_deleted_empty_directories(void **state) {
     expect_finally(current);
 }
 
-static void test_undo_leaves_a_new_mount(void **state) {
-    (void) state;
+static void test_undo_leaves_a_new_mount(void **) {
     prepare(0);
     OK(stage());
     OK(swap());
@@ -276,16 +268,14 @@ static void test_undo_leaves_a_new_mount(void **state) {
     OK(access("project/data/current", F_OK));
 }
 
-static void test_mount_over_saved_files_is_refused(void **state) {
-    (void) state;
+static void test_mount_over_saved_files_is_refused(void **) {
     prepare(0);
     bind_directory("project/data/db", "project/data/db");
     assert_int_equal(stage(), -EXDEV);
     expect_finally(current);
 }
 
-static void test_new_disks_count_as_empty(void **state) {
-    (void) state;
+static void test_new_disks_count_as_empty(void **) {
     prepare(MOUNT_AT_TOP | MOUNTS_BELOW);
     what.overwrite = false;
     OK(unlink("project/data/current"));
@@ -298,9 +288,8 @@ static void test_new_disks_count_as_empty(void **state) {
     expect_finally(saved);
 }
 
-static void test_capture_skips_the_work_directory(void **state) {
+static void test_capture_skips_the_work_directory(void **) {
     char hex[SNAPSTORE_HEX_MAX];
-    (void) state;
     prepare(MOUNT_AT_TOP | MOUNTS_BELOW);
     OK(stage());
     OK(swap());
@@ -308,8 +297,7 @@ static void test_capture_skips_the_work_directory(void **state) {
     assert_string_equal(snapstore_id_hex(&t.id, hex), tree);
 }
 
-static int setup(void **state) {
-    (void) state;
+static int setup(void **) {
     if (mount("", "/", "", MS_REC | MS_PRIVATE, NULL) < 0 || !mkdtemp(top)) return -1;
     snprintf(host_path, sizeof host_path, "%s/project/data", top);
     place.kind = ORLOP__SNAP_PLACE__KIND__BIND;
@@ -317,8 +305,7 @@ static int setup(void **state) {
     return 0;
 }
 
-static int teardown(void **state) {
-    (void) state;
+static int teardown(void **) {
     discard_files();
     return rmdir(top);
 }

@@ -46,17 +46,15 @@ static unsigned rounds = 1; /* ORLOP_TEST_ROUNDS */
         if ((call) < 0) fail_msg("%s: %s (errno %d)", #call, err.text, errno);                     \
     } while (0)
 
-static int set_up(void **state) {
+static int set_up(void **) {
     const char *in = getenv("ORLOP_TEST_FOLDER");
-    (void) state;
     store = (struct snapstore){.path = "stores/one", .quiet_ms = 1};
     folders_seed(1);
     snprintf(dir, sizeof dir, "%s/orlop-snapstore-XXXXXX", in ? in : "/tmp");
     return mkdtemp(dir) && chdir(dir) == 0 ? mkdir("data", 0755) : -1;
 }
 
-static int tear_down(void **state) {
-    (void) state;
+static int tear_down(void **) {
     return chdir("/") == 0 ? fd_remove_tree(AT_FDCWD, dir) : -1;
 }
 
@@ -144,10 +142,9 @@ static uint64_t on_disk(const char *pattern) {
 }
 
 /* What a tree is, is what was there at settle, whatever happened before and after. */
-static void changes_between_all_steps(void **state) {
+static void changes_between_all_steps(void **) {
     struct snapstore_id ids[2];
     auto_free char *before = NULL;
-    (void) state;
     for (unsigned round = 0; round < 12 * rounds; round++) {
         folders_change("data", 40);
         if (round % 3) let_time_pass();
@@ -171,8 +168,7 @@ static void changes_between_all_steps(void **state) {
 }
 
 /* Where there are reflinks, they are made in warm and only mended later. */
-static void large_files_that_are_being_written(void **state) {
-    (void) state;
+static void large_files_that_are_being_written(void **) {
     store.quiet_ms = 3600000;
     for (unsigned round = 0; round < 4 * rounds; round++) {
         struct snapstore_capture *c;
@@ -202,8 +198,7 @@ static void *keep_changing(void *arg) {
     return arg;
 }
 
-static void changes_during_warm(void **state) {
-    (void) state;
+static void changes_during_warm(void **) {
     for (unsigned round = 0; round < 4 * rounds; round++) {
         pthread_t thread;
         struct snapstore_capture *c = NULL;
@@ -222,8 +217,7 @@ static void changes_during_warm(void **state) {
     }
 }
 
-static void a_write_through_a_dirty_mapping_is_seen(void **state) {
-    (void) state;
+static void a_write_through_a_dirty_mapping_is_seen(void **) {
     folders_write("data/file", 0, 2 * MIB);
     auto_fd int fd = open("data/file", O_RDWR | O_CLOEXEC);
     volatile char *map = mmap(NULL, 2 * MIB, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
@@ -240,10 +234,9 @@ static void a_write_through_a_dirty_mapping_is_seen(void **state) {
     ok(munmap((void *) map, 2 * MIB));
 }
 
-static void only_idle_files_settle_without_a_freeze(void **state) {
+static void only_idle_files_settle_without_a_freeze(void **) {
     enum { MAPPED_WRITE, WRITE, RENAME, REMOVE, NO_CHANGE, RECENT_CHANGE, CASES };
     struct statfs fs;
-    (void) state;
     ok(statfs(".", &fs));
     const bool reliable_ctime = fs.f_type == EXT4_SUPER_MAGIC || fs.f_type == XFS_SUPER_MAGIC ||
                                 fs.f_type == BTRFS_SUPER_MAGIC;
@@ -277,9 +270,8 @@ static uint64_t bytes_read(void) {
     return strtoull(text + strlen("rchar:"), NULL, 10);
 }
 
-static void it_costs_what_has_changed(void **state) {
+static void it_costs_what_has_changed(void **) {
     struct statfs fs;
-    (void) state;
     folders_write("data/cold", 0, 8 * MIB);
     folders_write("data/hot", 0, 2 * MIB);
     let_time_pass();
@@ -303,9 +295,8 @@ static void it_costs_what_has_changed(void **state) {
     assert_in_range(on_disk("stores/one/chunks/*.data"), 10 * MIB, 10 * MIB + 2 * CHUNK_BYTES);
 }
 
-static void holes_cost_nothing(void **state) {
+static void holes_cost_nothing(void **) {
     struct stat st;
-    (void) state;
     folders_write("data/disk", 0, 10);
     folders_write("data/disk", (uint64_t) 1 << 39, 10);
     ok(truncate("data/disk", (off_t) 1 << 40));
@@ -316,10 +307,9 @@ static void holes_cost_nothing(void **state) {
     assert_true(st.st_size == (off_t) 1 << 40 && st.st_blocks < 1024);
 }
 
-static void several_folders_and_one_name(void **state) {
+static void several_folders_and_one_name(void **) {
     struct snapstore_capture *c;
     struct snapstore_tree t[3];
-    (void) state;
     folders_write("data/disk", 0, 100);
     folders_write("data/log", 0, 200);
     auto_fd int fd = open("data", O_PATH | O_CLOEXEC);
@@ -333,11 +323,10 @@ static void several_folders_and_one_name(void **state) {
     restores_as_data(&store, &t[1].id);
 }
 
-static void an_acl_is_not_inherited_by_a_restore(void **state) {
+static void an_acl_is_not_inherited_by_a_restore(void **) {
     static const uint8_t acl[] = {2, 0, 0,   0,   1,   0,   7,  0, 255, 255, 255, 255, 2,   0,  7,
                                   0, 9, 0,   0,   0,   4,   0,  5, 0,   255, 255, 255, 255, 16, 0,
                                   7, 0, 255, 255, 255, 255, 32, 0, 5,   0,   255, 255, 255, 255};
-    (void) state;
     if (setxattr("data", "system.posix_acl_default", acl, sizeof acl, 0) < 0) skip();
     folders_write("data/heir", 0, 1);
     const struct snapstore_tree a = capture();
@@ -350,10 +339,9 @@ static void an_acl_is_not_inherited_by_a_restore(void **state) {
     looks_like("out", text);
 }
 
-static void depth_has_a_bound(void **state) {
+static void depth_has_a_bound(void **) {
     char path[2 * SNAPSTORE_DEPTH_MAX + 16] = "data";
     struct snapstore_tree t;
-    (void) state;
     for (size_t i = 0; i <= SNAPSTORE_DEPTH_MAX; i++) memcpy(path + 4 + 2 * i, "/d", 2);
     ok(fd_mkdirs(AT_FDCWD, path, 0755));
     assert_int_equal(try_capture(&t), -ELOOP);
@@ -362,9 +350,8 @@ static void depth_has_a_bound(void **state) {
     restores_as_data(&store, &t.id);
 }
 
-static void a_sweep_gives_room_back(void **state) {
+static void a_sweep_gives_room_back(void **) {
     struct snapstore_swept swept;
-    (void) state;
     assert_int_equal(sweep(NULL, 0).kept_bytes, 0);
     folders_write("data/file", 0, 4 * MIB);
     struct snapstore_tree old = capture();
@@ -384,8 +371,7 @@ static void a_sweep_gives_room_back(void **state) {
     assert_int_equal(on_disk("stores/one/*/*"), 0);
 }
 
-static void captures_side_by_side_keep_one_of_each(void **state) {
-    (void) state;
+static void captures_side_by_side_keep_one_of_each(void **) {
     folders_write("data/file", 0, MIB);
     struct snapstore_capture *a = warmed(), *b = warmed();
     ok(snapstore_final_pass(a, &err));
@@ -407,10 +393,9 @@ static void flip(const char *pattern, off_t at) {
     assert_int_equal(pwrite(fd, &c, 1, at), 1);
 }
 
-static void damage_is_told(void **state) {
+static void damage_is_told(void **) {
     static const char *const files[] = {"stores/one/trees/*", "stores/one/chunks/*.data",
                                         "stores/one/chunks/*.index"};
-    (void) state;
     folders_write("data/file", 0, 1000);
     let_time_pass();
     struct snapstore_tree t = capture();
@@ -427,10 +412,9 @@ static void damage_is_told(void **state) {
                      -ENOTEMPTY);
 }
 
-static void refusals_leave_nothing(void **state) {
+static void refusals_leave_nothing(void **) {
     atomic_bool cancel = false;
     struct snapstore_capture *c;
-    (void) state;
     folders_write("data/file", 0, MIB);
     store.keep_free_bytes = UINT64_MAX / 2;
     assert_int_equal(try_begin("data", &c), -ENOSPC);
@@ -444,10 +428,9 @@ static void refusals_leave_nothing(void **state) {
 }
 
 /* The estimate cannot know how much has changed in place. */
-static void a_disk_that_fills_meanwhile(void **state) {
+static void a_disk_that_fills_meanwhile(void **) {
     struct statvfs v;
     struct snapstore_tree t;
-    (void) state;
     if (!getenv("ORLOP_TEST_FOLDER")) skip();
     folders_write("data/file", 0, 24 * MIB);
     const struct snapstore_tree old = capture();
@@ -496,8 +479,7 @@ static uint64_t talk(const struct snapstore_id *ids, size_t n) {
     return bytes;
 }
 
-static void a_dialogue_sends_what_is_lacking(void **state) {
-    (void) state;
+static void a_dialogue_sends_what_is_lacking(void **) {
     folders_change("data", 200);
     folders_write("data/file", 0, MIB);
     struct snapstore_tree t = capture();
@@ -508,11 +490,10 @@ static void a_dialogue_sends_what_is_lacking(void **state) {
     restores_as_data(&other, &t.id);
 }
 
-static void a_pack_is_believed_in_nothing(void **state) {
+static void a_pack_is_believed_in_nothing(void **) {
     struct snapstore_id ids[2];
     struct snapstore_tree t;
     uint64_t bytes;
-    (void) state;
     folders_write("data/a", 0, 70000);
     ids[0] = capture().id;
     folders_write("data/b", 0, 100);
@@ -552,12 +533,11 @@ static void a_pack_is_believed_in_nothing(void **state) {
     assert_int_equal(snapstore_receive(&other, &pack, &bytes, &err), -ENODATA);
 }
 
-static void a_capture_keeps_to_its_budgets(void **state) {
+static void a_capture_keeps_to_its_budgets(void **) {
     struct snapstore_source sources[4];
     struct snapstore_capture *c = NULL;
     struct snapstore_tree t;
     char name[256];
-    (void) state;
     for (uint64_t i = 0; i < 32; i++) folders_write("data/sparse", i * CHUNK_BYTES, 16);
     store.most_written_bytes = MIB; /* more than the file has on its disk */
     assert_int_equal(try_capture(&t), -EDQUOT);
@@ -584,9 +564,8 @@ static void a_capture_keeps_to_its_budgets(void **state) {
 }
 
 /* Each costs whoever opens the store more memory than it has bytes. */
-static void a_store_has_only_so_many_small_chunks(void **state) {
+static void a_store_has_only_so_many_small_chunks(void **) {
     struct snapstore_tree t;
-    (void) state;
     store.most_small_chunks = 30;
     for (int round = 0; round < 2; round++) {
         for (int i = 0; i < 20; i++) {
@@ -619,7 +598,7 @@ static int parse_lines(const struct line *lines) {
     return listing_parse(buf_take(&b), len, &l, &err);
 }
 
-static void a_listing_names_nothing_outside(void **state) {
+static void a_listing_names_nothing_outside(void **) {
     static const struct line bad[][2] = {
         {{1, "..", S_IFDIR, 0}},
         {{1, "a/b", S_IFREG, 0}},
@@ -632,7 +611,6 @@ static void a_listing_names_nothing_outside(void **state) {
         {{1, "a", S_IFREG, 0}, {1, "a", S_IFDIR, 0}},
         {{1, "a", S_IFIFO, 0}, {2, "b", S_IFREG, 0}},
     };
-    (void) state;
     ok(parse_lines((struct line[]){{1, "a", S_IFREG, 0}, {1, "b", 0, 1}}));
     for (size_t i = 0; i < array_len(bad); i++) assert_int_equal(parse_lines(bad[i]), -EBADMSG);
 }
@@ -701,20 +679,17 @@ static void die_at_any_moment(bool power) {
     assert_int_equal(on_disk("stores/one/work/*"), 0);
 }
 
-static void kills(void **state) {
-    (void) state;
+static void kills(void **) {
     die_at_any_moment(false);
 }
 
-static void power_cuts(void **state) {
-    (void) state;
+static void power_cuts(void **) {
     if (!getenv("ORLOP_TEST_REMOUNT")) skip();
     die_at_any_moment(true);
 }
 
-static void what_has_returned_survives_a_power_cut(void **state) {
+static void what_has_returned_survives_a_power_cut(void **) {
     struct snapstore_id from;
-    (void) state;
     if (!getenv("ORLOP_TEST_REMOUNT")) skip();
     for (int round = 0; round < 3; round++) {
         folders_change("data", 100);

@@ -39,8 +39,7 @@ static struct snapstore_id spare_tree, ready_tree;
 static bool has_spare;
 static size_t sent_bytes, saved_bytes, flipped_offset;
 
-static int set_up(void **state) {
-    (void) state;
+static int set_up(void **) {
     folders_seed(1);
     flipped_offset = SIZE_MAX;
     has_spare = false;
@@ -48,8 +47,7 @@ static int set_up(void **state) {
     return mkdtemp(dir) && chdir(dir) == 0 ? fd_mkdirs(AT_FDCWD, "data/a", 0755) : -1;
 }
 
-static int tear_down(void **state) {
-    (void) state;
+static int tear_down(void **) {
     return chdir("/") == 0 ? fd_remove_tree(AT_FDCWD, dir) : -1;
 }
 
@@ -94,14 +92,13 @@ static int count_and_write(void *fd, const void *data, size_t n, struct err *err
     return send(*(int *) fd, copy, n, MSG_NOSIGNAL) < 0 ? err_set(err, -errno, "send") : 0;
 }
 
-static void count_saving(void *fd, size_t n) {
-    (void) fd;
+static void count_saving(void *, size_t n) {
     saved_bytes += n;
 }
 
 static void *send_pack(void *arg) {
     const struct snapstore_pack *pack = arg;
-    (void) !snapstore_send(&local, pack, NULL); /* the receiver decides */
+    (void) snapstore_send(&local, pack, NULL); /* the receiver decides */
     fd_close(pack->pipe.ctx);
     return NULL;
 }
@@ -179,17 +176,15 @@ static void change_each_chunk(void) {
         folders_write("data/a/big", i * CHUNK_BYTES + folders_chance(CHUNK_BYTES - 20), 20);
 }
 
-static void copies_follow_random_changes(void **state) {
+static void copies_follow_random_changes(void **) {
     struct snapstore_id tree = no_base;
-    (void) state;
     for (int round = 0; round < 12; round++) {
         folders_change("data", 30);
         tree = copy_from(tree);
     }
 }
 
-static void copies_follow_a_file_that_grows_and_shrinks(void **state) {
-    (void) state;
+static void copies_follow_a_file_that_grows_and_shrinks(void **) {
     struct snapstore_id tree = copy_big_file();
     for (int round = 0; round < 30; round++) {
         assert_int_equal(truncate("data/a/big", (off_t) (BIG_BYTES - folders_chance(200000))), 0);
@@ -203,8 +198,7 @@ static void copies_follow_a_file_that_grows_and_shrinks(void **state) {
     }
 }
 
-static void a_small_change_costs_few_bytes(void **state) {
-    (void) state;
+static void a_small_change_costs_few_bytes(void **) {
     struct snapstore_id tree = copy_big_file();
     assert_true(sent_bytes > BIG_BYTES);
 
@@ -219,8 +213,7 @@ static void a_small_change_costs_few_bytes(void **state) {
     assert_in_range(sent_bytes, 1, 300); /* less than the listing */
 }
 
-static void failed_copies_and_snapshots_keep_the_next_copy_small(void **state) {
-    (void) state;
+static void failed_copies_and_snapshots_keep_the_next_copy_small(void **) {
     const struct snapstore_id base = copy_big_file();
     for (int failed = 0; failed < 3; failed++) {
         for (uint64_t i = 0; i < BIG_CHUNKS; i++) folders_write("data/a/big", i * CHUNK_BYTES, 20);
@@ -234,8 +227,7 @@ static void failed_copies_and_snapshots_keep_the_next_copy_small(void **state) {
     assert_in_range(sent_bytes, 1, SMALL_CHANGE_BYTES);
 }
 
-static void only_the_last_pass_is_sent(void **state) {
-    (void) state;
+static void only_the_last_pass_is_sent(void **) {
     const struct snapstore_id base = copy_big_file();
     change_each_chunk();
     const struct snapstore_id tree = capture_with(&base, change_each_chunk);
@@ -244,8 +236,7 @@ static void only_the_last_pass_is_sent(void **state) {
     assert_in_range(sent_bytes, 1, 2 * SMALL_CHANGE_BYTES);
 }
 
-static void a_copy_without_a_base_has_idle_files_too(void **state) {
-    (void) state;
+static void a_copy_without_a_base_has_idle_files_too(void **) {
     const struct snapstore_id tree = copy_big_file();
     await_big_file_idle();
     const struct snapstore_id same = copy_from(tree);
@@ -255,16 +246,14 @@ static void a_copy_without_a_base_has_idle_files_too(void **state) {
     assert_true(sent_bytes > BIG_BYTES);
 }
 
-static void a_renamed_file_is_not_sent_again(void **state) {
-    (void) state;
+static void a_renamed_file_is_not_sent_again(void **) {
     const struct snapstore_id tree = copy_big_file();
     assert_int_equal(rename("data/a/big", "data/renamed"), 0);
     (void) copy_from(tree);
     assert_in_range(sent_bytes, 1, 1000);
 }
 
-static void neither_end_stores_chunks(void **state) {
-    (void) state;
+static void neither_end_stores_chunks(void **) {
     const struct snapstore_id base = copy_big_file();
     change_each_chunk();
     const struct snapstore_id tree = capture(base);
@@ -283,8 +272,7 @@ static void sweep_sender(int64_t spare_since_unix_ms) {
     assert_int_equal(snapstore_sweep(&local, &what, &swept, NULL), 0);
 }
 
-static void block_hashes_go_with_their_file_or_tree(void **state) {
-    (void) state;
+static void block_hashes_go_with_their_file_or_tree(void **) {
     struct snapstore_id tree = copy_big_file();
     sweep_sender(0);
     assert_int_equal(count_matches("local/blocks/*/*"), 1);
@@ -299,9 +287,8 @@ static void block_hashes_go_with_their_file_or_tree(void **state) {
     assert_int_equal(count_matches("local/blocks/*"), 0);
 }
 
-static void the_sender_may_lose_its_store(void **state) {
+static void the_sender_may_lose_its_store(void **) {
     static const char *const lost[] = {"local", "local/trees", "local/blocks"};
-    (void) state;
     struct snapstore_id tree = copy_big_file();
     for (size_t i = 0; i < array_len(lost); i++) {
         assert_int_equal(fd_remove_tree(AT_FDCWD, lost[i]), 0);
@@ -348,10 +335,9 @@ static void sweep_patch(void) {
     assert_int_equal(snapstore_sweep(&remote, &keeps_trees, &swept, NULL), 0);
 }
 
-static void damage_fails_only_the_copy_that_uses_it(void **state) {
+static void damage_fails_only_the_copy_that_uses_it(void **) {
     static void (*const faults[])(void) = {truncate_patch, sweep_patch,       damage_contents,
                                            truncate_file,  replace_with_link, lose_base_listing};
-    (void) state;
     for (size_t i = 0; i < array_len(faults); i++) {
         const struct snapstore_id base = copy_big_file();
         folders_write("data/a/big", BIG_BYTES - 8, 16);
@@ -363,9 +349,8 @@ static void damage_fails_only_the_copy_that_uses_it(void **state) {
     (void) copy_from(no_base);
 }
 
-static void damage_in_transit_is_never_applied(void **state) {
+static void damage_in_transit_is_never_applied(void **) {
     int refused = 0;
-    (void) state;
     struct snapstore_id base = copy_big_file();
     for (int round = 0; round < 12; round++) {
         change_each_chunk();
@@ -383,12 +368,11 @@ static void damage_in_transit_is_never_applied(void **state) {
     assert_true(refused > 0);
 }
 
-static void chunks_of_any_two_lengths_round_trip(void **state) {
+static void chunks_of_any_two_lengths_round_trip(void **) {
     static const size_t lengths[] = {0,          1, 7, 4095, 4096, 4097, 20000, CHUNK_BYTES - 1,
                                      CHUNK_BYTES};
     static uint8_t old[CHUNK_BYTES], new[CHUNK_BYTES];
     struct delta_codec *codec = delta_codec_new();
-    (void) state;
     for (size_t i = 0; i < CHUNK_BYTES; i++) new[i] = (uint8_t) folders_chance(256);
 
     for (int round = 0; round < 1000; round++) {
@@ -418,11 +402,10 @@ static int compare_hashes(const void *a, const void *b) {
 }
 
 /* Counters and flags in a page change few bits, often at the same position of their words. */
-static void changes_of_two_bits_give_distinct_block_hashes(void **state) {
+static void changes_of_two_bits_give_distinct_block_hashes(void **) {
     enum { BITS = 9 * 64, PAIRS = BITS * (BITS - 1) / 2 };
     auto_free uint64_t *all = mem_array(PAIRS, sizeof *all);
     size_t n = 0;
-    (void) state;
     for (size_t a = 0; a < BITS; a++)
         for (size_t b = 0; b < a; b++) {
             uint8_t block[BITS / 8] = {0};
@@ -447,9 +430,8 @@ static void make_files_with_long_random_names(const char *parent, int n) {
     }
 }
 
-static void a_long_listing_is_found_in_its_base(void **state) {
+static void a_long_listing_is_found_in_its_base(void **) {
     enum { SEGMENT_BYTES = 128 << 10, FILES = 3000 }; /* about seven segments */
-    (void) state;
     make_files_with_long_random_names("data/a", FILES / 2);
     make_files_with_long_random_names("data/b", FILES);
     struct snapstore_id tree = copy_from(no_base);
@@ -470,11 +452,10 @@ static struct chunk_fingerprint tag_of(uint64_t number) {
     return tag;
 }
 
-static void a_tag_table_keeps_its_items_as_it_grows(void **state) {
+static void a_tag_table_keeps_its_items_as_it_grows(void **) {
     enum { ITEMS = 20000 };
     auto_snapdir struct snapdir store = SNAPDIR_CLOSED;
     struct tag_table table = {.store = &store};
-    (void) state;
     assert_int_equal(snapdir_open(&store, &local, SNAPDIR_WRITE, NULL), 0);
     for (uint64_t i = 0; i < ITEMS; i++) {
         const struct chunk_fingerprint tag = tag_of(i);

@@ -27,15 +27,13 @@ static char dir[64];
 static uint64_t received_bytes;
 static int received;
 
-static int set_up(void **state) {
-    (void) state;
+static int set_up(void **) {
     folders_seed(1);
     snprintf(dir, sizeof dir, "/tmp/orlop-live-XXXXXX");
     return mkdtemp(dir) && chdir(dir) == 0 ? fd_mkdirs(AT_FDCWD, "data/a/b", 0755) : -1;
 }
 
-static int tear_down(void **state) {
-    (void) state;
+static int tear_down(void **) {
     return chdir("/") == 0 ? fd_remove_tree(AT_FDCWD, dir) : -1;
 }
 
@@ -69,9 +67,8 @@ static int restore(const struct snapstore_id *tree, const struct snapstore_id *f
         &remote, &(struct snapstore_restore){.tree = *tree, .from = from, .path = path}, out, NULL);
 }
 
-static void a_path_follows_random_changes(void **state) {
+static void a_path_follows_random_changes(void **) {
     struct snapstore_tree tree = {0};
-    (void) state;
     for (int round = 0; round < 8; round++) {
         const struct snapstore_id before = tree.id;
         folders_change("data/a/b", 30);
@@ -83,10 +80,9 @@ static void a_path_follows_random_changes(void **state) {
     }
 }
 
-static void hard_links_to_files_outside_the_path_get_their_data(void **state) {
+static void hard_links_to_files_outside_the_path_get_their_data(void **) {
     struct snapstore_tree tree;
     struct stat st;
-    (void) state;
     folders_write("data/0", 0, 100);
     assert_int_equal(link("data/0", "data/a/b/x") | link("data/0", "data/a/y"), 0);
     assert_int_equal(stream(&tree), 0);
@@ -99,11 +95,10 @@ static void hard_links_to_files_outside_the_path_get_their_data(void **state) {
     assert_int_equal(restore(&tree.id, NULL, "b"), -ENOENT);
 }
 
-static void only_changes_are_sent_and_the_sender_stores_no_data(void **state) {
+static void only_changes_are_sent_and_the_sender_stores_no_data(void **) {
     struct snapstore_tree tree;
     struct stat st;
     glob_t found;
-    (void) state;
     folders_write("data/big", 0, 16 * (size_t) CHUNK_BYTES);
     assert_int_equal(stream(&tree), 0);
     assert_int_equal(glob("sent/chunks/*.data", 0, NULL, &found), 0);
@@ -120,8 +115,7 @@ static void only_changes_are_sent_and_the_sender_stores_no_data(void **state) {
     assert_int_equal(restore(&tree.id, NULL, NULL), 0);
 }
 
-static void random_input_is_rejected(void **state) {
-    (void) state;
+static void random_input_is_rejected(void **) {
     for (int round = 0; round < 40; round++) {
         static const uint32_t lengths[] = {0, 0, 1, 4, 8, CHUNK_BYTES + 1, UINT32_MAX};
         uint32_t words[64];

@@ -76,17 +76,15 @@ static void on_up(void *ctx, struct bus_conn *conn) {
     if (id && m->store) store_connect(m->store, id, conn);
 }
 
-static void on_down(void *ctx, struct bus_conn *conn, const struct err *why) {
+static void on_down(void *ctx, struct bus_conn *conn, const struct err *) {
     struct member *m = ctx;
     uint64_t id = number_of(m, conn);
-    (void) why;
     if (id && m->store) store_connect(m->store, id, NULL);
 }
 
-static void on_request(void *ctx, struct bus_conn *conn, struct bus_stream *stream, uint32_t method,
+static void on_request(void *ctx, struct bus_conn *, struct bus_stream *stream, uint32_t method,
                        const uint8_t *body, size_t len) {
     struct member *m = ctx;
-    (void) conn;
     Orlop__RaftOpen *open = orlop__raft_open__unpack(NULL, len, body);
     bool cut = m->cluster->cut[m->id] || m->cluster->cut[open->from];
     if (method != ORLOP__METHOD__RAFT || !m->store || cut)
@@ -225,9 +223,8 @@ struct member *cluster_leader(struct cluster *c) {
     return newest_leader(c);
 }
 
-static void on_written(void *ctx, int status, uint64_t idx) {
+static void on_written(void *ctx, int status, uint64_t) {
     struct cluster *c = ctx;
-    (void) idx;
     c->last_status = status;
     if (status == 0)
         c->acked++;

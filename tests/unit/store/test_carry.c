@@ -44,9 +44,8 @@ static uint64_t next_value(uint64_t value, const uint8_t *data, size_t len) {
     return value * 31 + str_hash(data, len);
 }
 
-static void apply(void *ctx, uint64_t idx, const uint8_t *data, size_t len) {
+static void apply(void *ctx, uint64_t, const uint8_t *data, size_t len) {
     struct machine *m = ctx;
-    (void) idx;
     m->value = next_value(m->value, data, len);
     m->count++;
 }
@@ -59,10 +58,9 @@ static int snapshot(void *ctx, uint8_t **ret, size_t *ret_len) {
     return *ret ? 0 : -ENOMEM;
 }
 
-static int restore(void *ctx, uint64_t idx, const uint8_t *data, size_t len) {
+static int restore(void *ctx, uint64_t, const uint8_t *data, size_t len) {
     struct machine *m = ctx;
     uint64_t words[2];
-    (void) idx;
     if (len != sizeof words) return -EBADMSG;
     memcpy(words, data, sizeof words);
     m->value = words[0];
@@ -70,15 +68,13 @@ static int restore(void *ctx, uint64_t idx, const uint8_t *data, size_t len) {
     return 0;
 }
 
-static void leading(void *ctx, bool is, uint64_t term) {
-    (void) term;
+static void leading(void *ctx, bool is, uint64_t) {
     ((struct machine *) ctx)->leading = is;
 }
 
 static const struct store_ops ops = {apply, snapshot, restore, leading};
 
-static void on_done(void *ctx, int status, uint64_t idx) {
-    (void) idx;
+static void on_done(void *ctx, int status, uint64_t) {
     ((struct machine *) ctx)->acked += status == 0;
 }
 
@@ -163,8 +159,7 @@ static void expect_no_old_files(void) {
     closedir(d);
 }
 
-static void test_older_logs_open_whole(void **state) {
-    (void) state;
+static void test_older_logs_open_whole(void **) {
     for (size_t i = 0; i < array_len(samples); i++) {
         copy_sample(samples[i].name, OPEN_BYTES);
         expect_whole(&samples[i], 0);
@@ -213,10 +208,9 @@ static void cut_each_step(const struct sample *s, bool only_kill) {
     assert_true(at > 10);
 }
 
-static void test_older_logs_survive_kills_and_power_cuts(void **state) {
+static void test_older_logs_survive_kills_and_power_cuts(void **) {
     static const struct sample nodes[] = {{STORED_DIR "/0.1.0/raft", 25},
                                           {STORED_DIR "/0.2.0/raft", 42}};
-    (void) state;
     for (int only_kill = 0; only_kill < 2; only_kill++) {
         for (size_t i = 0; i < array_len(samples); i++) cut_each_step(&samples[i], only_kill);
         for (size_t i = 0; i < array_len(nodes); i++) cut_each_step(&nodes[i], only_kill);
@@ -275,9 +269,8 @@ static void hurt(struct damage *d, const struct sample *s, const struct damaged_
 }
 
 /* A sample of all places; each file's first and last bytes. */
-static void test_older_logs_say_what_is_damaged(void **state) {
+static void test_older_logs_say_what_is_damaged(void **) {
     enum { PLACES = 12 };
-    (void) state;
     for (size_t i = 0; i < array_len(samples); i++) {
         struct damage d;
         copy_sample(samples[i].name, SHORT_BYTES);

@@ -30,8 +30,7 @@ static struct raft_configuration alone(void) {
     return conf;
 }
 
-static void failed(void *ctx, const struct err *err) {
-    (void) ctx;
+static void failed(void *, const struct err *err) {
     fail_msg("%s", err->text);
 }
 
@@ -57,8 +56,7 @@ static void open_log(void) {
     raft_free(snapshot);
 }
 
-static void on_closed(void *ctx) {
-    (void) ctx;
+static void on_closed(void *) {
     closed = true;
 }
 
@@ -68,22 +66,19 @@ static void close_log(void) {
     uv_run(uv_default_loop(), UV_RUN_NOWAIT);
 }
 
-static void on_written(struct raft_io_append *req, int status) {
-    (void) req;
+static void on_written(struct raft_io_append *, int status) {
     assert_int_equal(status, 0);
     written++;
 }
 
-static void on_saved(struct raft_io_snapshot_put *req, int status) {
-    (void) req;
+static void on_saved(struct raft_io_snapshot_put *, int status) {
     assert_int_equal(status, 0);
     saved = true;
     saved_behind = written;
 }
 
 /* The majority may be others, and their snapshot's end not on this disk yet. */
-static void test_a_snapshot_waits_for_its_entries(void **state) {
-    (void) state;
+static void test_a_snapshot_waits_for_its_entries(void **) {
     struct raft_io_append appends[ROUNDS];
     struct raft_io_snapshot_put put;
     static char text[] = "state";
@@ -108,8 +103,7 @@ static void test_a_snapshot_waits_for_its_entries(void **state) {
 }
 
 /* As a backup that is restored. */
-static void test_a_large_entry_is_kept(void **state) {
-    (void) state;
+static void test_a_large_entry_is_kept(void **) {
     struct raft_io_append append;
     struct raft_entry e = {.term = 1, .type = RAFT_COMMAND, .buf = {mem_zalloc(LARGE), LARGE}};
     unsigned before = written;
@@ -123,8 +117,7 @@ static void test_a_large_entry_is_kept(void **state) {
 }
 
 /* With the entry that says who is a member, as a new log has it. */
-static int set_up(void **state) {
-    (void) state;
+static int set_up(void **) {
     struct raft_configuration conf = alone();
     struct raft_buffer b;
     struct buf file, record;
@@ -145,8 +138,7 @@ static int set_up(void **state) {
     return r;
 }
 
-static int tear_down(void **state) {
-    (void) state;
+static int tear_down(void **) {
     fd_close(&disk);
     strv_fini(&said);
     return fd_remove_tree(AT_FDCWD, dir);

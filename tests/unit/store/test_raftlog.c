@@ -213,16 +213,14 @@ static void make_first(void) {
     shared->after = shared->now;
 }
 
-static int set_up(void **state) {
-    (void) state;
+static int set_up(void **) {
     damage_temp_dir(dir);
     disk = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     make_first();
     return 0;
 }
 
-static int tear_down(void **state) {
-    (void) state;
+static int tear_down(void **) {
     fd_close(&disk);
     return fd_remove_tree(AT_FDCWD, dir);
 }
@@ -304,8 +302,7 @@ static int look(const char *file, const char *how, size_t where) {
     return named ? 2 : 0;
 }
 
-static void test_each_flip_and_cut_of_the_log_is_named(void **state) {
-    (void) state;
+static void test_each_flip_and_cut_of_the_log_is_named(void **) {
     struct damage d;
     write_some();
     damage_take(&d, dir);
@@ -327,8 +324,7 @@ static void test_each_flip_and_cut_of_the_log_is_named(void **state) {
 }
 
 /* The one before it and the entries since make up for it. */
-static void test_a_damaged_snapshot_is_kept_aside(void **state) {
-    (void) state;
+static void test_a_damaged_snapshot_is_kept_aside(void **) {
     struct damage d;
     char name[64];
     write_some();

@@ -102,10 +102,9 @@ static void record(struct client *c, int64_t end) {
     w->unknown += end == INT64_MAX;
 }
 
-static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+static void on_data(void *ctx, struct bus_stream *, const uint8_t *body, size_t len) {
     struct client *c = ctx;
     struct raft_said said;
-    (void) s;
     if (len != sizeof said) return;
     memcpy(&said, body, len);
     c->answered = true;
@@ -199,14 +198,12 @@ struct answer {
     struct raft_said said;
 };
 
-static void answer_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
-    (void) s;
+static void answer_data(void *ctx, struct bus_stream *, const uint8_t *body, size_t len) {
     if (len == sizeof(struct raft_said)) memcpy(&((struct answer *) ctx)->said, body, len);
 }
 
-static void answer_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+static void answer_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct answer *a = ctx;
-    (void) s;
     a->over = true;
     if (err->code) a->said.status = err->code;
 }
@@ -259,7 +256,7 @@ static void cut(struct world *w, uint32_t id, bool on) {
         static const struct bus_stream_ops nobody = {0};
         struct bus_stream *s;
         if (w->conns[other])
-            (void) !bus_request(w->conns[other], RAFT_METHOD, &op, sizeof op, &nobody, NULL, &s);
+            (void) bus_request(w->conns[other], RAFT_METHOD, &op, sizeof op, &nobody, NULL, &s);
     }
 }
 
@@ -366,10 +363,9 @@ static void check(const struct world *w) {
                   w->done, w->unknown, w->now + 1, undecided);
 }
 
-static void test_members_answer_as_one_register(void **state) {
+static void test_members_answer_as_one_register(void **) {
     static struct world w;
     uint64_t seed = number("ORLOP_CHAOS_SEED", (uint64_t) clock_unix_ns());
-    (void) state;
     if (!own_loopback()) skip();
     members = (uint32_t) number("ORLOP_CHAOS_MEMBERS", members);
     print_message("ORLOP_CHAOS_SEED=%ju\n", (uintmax_t) seed);
@@ -390,8 +386,7 @@ static void test_members_answer_as_one_register(void **state) {
     end(&w);
 }
 
-static void test_linear_tells_what_cannot_be(void **state) {
-    (void) state;
+static void test_linear_tells_what_cannot_be(void **) {
     const int64_t never = INT64_MAX;
     const struct linear_op stale[] = {{1, 2, true, 5}, {3, 4, false, 0}};
     const struct linear_op fresh[] = {{1, 2, true, 5}, {3, 4, false, 5}};

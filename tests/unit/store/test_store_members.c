@@ -31,8 +31,7 @@ static void three(struct cluster *c) {
     member_join(c, 3, false);
 }
 
-static void test_members_join_one_that_began_alone(void **state) {
-    (void) state;
+static void test_members_join_one_that_began_alone(void **) {
     struct cluster c;
     struct store_view v;
     cluster_begin(&c);
@@ -51,8 +50,7 @@ static void test_members_join_one_that_began_alone(void **state) {
     cluster_end(&c);
 }
 
-static void test_members_elect_another_when_the_leader_ends(void **state) {
-    (void) state;
+static void test_members_elect_another_when_the_leader_ends(void **) {
     struct cluster c;
     three(&c);
     cluster_write(&c, 1);
@@ -74,8 +72,7 @@ __attribute__((visibility("default"))) int fsync(int fd) {
 }
 
 /* Here a vote takes longer than an election has at first. */
-static void test_members_elect_one_with_slow_disks(void **state) {
-    (void) state;
+static void test_members_elect_one_with_slow_disks(void **) {
     struct cluster c;
     three(&c);
     cluster_write(&c, 1);
@@ -95,8 +92,7 @@ static bool nobody_cut_leads(struct cluster *c) {
 }
 
 /* Cut off it stops leading, says so to who asks for a confirmation, and follows when it is back. */
-static void test_members_go_on_without_a_leader_that_is_cut_off(void **state) {
-    (void) state;
+static void test_members_go_on_without_a_leader_that_is_cut_off(void **) {
     struct cluster c;
     three(&c);
     struct member *old = cluster_leader(&c);
@@ -120,8 +116,7 @@ static void on_confirmed(void *ctx, int status) {
 
 static int *confirmations;
 static int wanted;
-static bool are_confirmed(struct cluster *c) {
-    (void) c;
+static bool are_confirmed(struct cluster *) {
     return confirmations[0] == wanted;
 }
 
@@ -147,8 +142,7 @@ static struct member *confirmed_leader(struct cluster *c, int n) {
     }
 }
 
-static void test_members_confirm_who_leads(void **state) {
-    (void) state;
+static void test_members_confirm_who_leads(void **) {
     struct cluster c;
     cluster_begin(&c);
     member_open(&c, 1);
@@ -163,8 +157,7 @@ static void test_members_confirm_who_leads(void **state) {
 }
 
 /* The log no longer begins at its begin: the new one needs the snapshot. */
-static void test_members_learn_from_a_snapshot(void **state) {
-    (void) state;
+static void test_members_learn_from_a_snapshot(void **) {
     struct cluster c;
     setenv("ORLOP_TEST_SNAPSHOT_ENTRIES", "50", 1);
     cluster_begin(&c);
@@ -192,8 +185,7 @@ static int copy_file(const char *from, const char *to, const char *name) {
 }
 
 /* Killed when the leader's snapshot was written, and the log did not name it yet: it comes again. */
-static void test_members_take_up_a_snapshot_that_was_interrupted(void **state) {
-    (void) state;
+static void test_members_take_up_a_snapshot_that_was_interrupted(void **) {
     struct cluster c;
     cluster_begin(&c);
     member_open(&c, 1);
@@ -282,8 +274,7 @@ static void end_with_small_disk(struct cluster *c, uint64_t id) {
 
 /* On a disk without room a member goes on hearing the leader, also a new one, and has all when there is
  * room again. */
-static void test_members_go_on_when_one_disk_is_full(void **state) {
-    (void) state;
+static void test_members_go_on_when_one_disk_is_full(void **) {
     struct cluster c;
     uint64_t sum = 0;
     begin_with_small_disk(&c, 3);
@@ -305,8 +296,7 @@ static void test_members_go_on_when_one_disk_is_full(void **state) {
 }
 
 /* Some entries it takes all the same: without them two such members could write nothing vital. */
-static void test_member_takes_some_entries_each_time_its_disk_is_full(void **state) {
-    (void) state;
+static void test_member_takes_some_entries_each_time_its_disk_is_full(void **) {
     struct cluster c;
     uint64_t sum = 0;
     begin_with_small_disk(&c, 3);
@@ -329,8 +319,7 @@ static void test_member_takes_some_entries_each_time_its_disk_is_full(void **sta
 }
 
 /* Its writes are refused, so one that has room takes the lead. */
-static void test_members_are_led_by_one_with_room(void **state) {
-    (void) state;
+static void test_members_are_led_by_one_with_room(void **) {
     struct cluster c;
     begin_with_small_disk(&c, 1);
     member_open(&c, 1);
@@ -344,8 +333,7 @@ static void test_members_are_led_by_one_with_room(void **state) {
     end_with_small_disk(&c, 1);
 }
 
-static void test_members_hand_over(void **state) {
-    (void) state;
+static void test_members_hand_over(void **) {
     struct cluster c;
     three(&c);
     hand_over(&c);
@@ -354,8 +342,7 @@ static void test_members_hand_over(void **state) {
     cluster_end(&c);
 }
 
-static void test_members_all_come_back(void **state) {
-    (void) state;
+static void test_members_all_come_back(void **) {
     struct cluster c;
     three(&c);
     cluster_write(&c, 9);
@@ -367,8 +354,7 @@ static void test_members_all_come_back(void **state) {
 }
 
 /* What it says is committed, of what it has: a heartbeat at entry 861 says nothing of 862. */
-static void test_message_commits_nothing_behind_its_last_entry(void **state) {
-    (void) state;
+static void test_message_commits_nothing_behind_its_last_entry(void **) {
     uint64_t word = 0;
     struct raft_entry entry = {.term = 3, .type = RAFT_COMMAND, .buf = {&word, sizeof word}};
     struct raft_message m = {0}, got;

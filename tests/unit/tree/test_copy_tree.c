@@ -24,14 +24,12 @@ enum { MIB = 1 << 20 };
 
 static char dir[32];
 
-static int set_up(void **state) {
-    (void) state;
+static int set_up(void **) {
     snprintf(dir, sizeof dir, "/tmp/orlop-copy-XXXXXX");
     return !mkdtemp(dir) || chdir(dir) || mkdir("data", 0755) || mkdir("volume", 0755);
 }
 
-static int tear_down(void **state) {
-    (void) state;
+static int tear_down(void **) {
     return chdir("/") == 0 ? fd_remove_tree(AT_FDCWD, dir) : -1;
 }
 
@@ -58,8 +56,7 @@ static char byte_at(const char *path, off_t at) {
     return byte;
 }
 
-static void test_hard_links_are_kept(void **state) {
-    (void) state;
+static void test_hard_links_are_kept(void **) {
     ok(fd_mkdirs(AT_FDCWD, "data/a/deep", 0755));
     ok(mkdir("data/b", 0755));
     put_byte("outside", 0, 'x');
@@ -74,8 +71,7 @@ static void test_hard_links_are_kept(void **state) {
     assert_int_equal(stat_of("outside").st_nlink, 3);
 }
 
-static void test_holes_are_kept(void **state) {
-    (void) state;
+static void test_holes_are_kept(void **) {
     put_byte("data/sparse", 10 * MIB, 'a');
     put_byte("data/sparse", 30 * MIB, 'b');
     ok(truncate("data/sparse", 50 * MIB));
@@ -89,9 +85,8 @@ static void test_holes_are_kept(void **state) {
     assert_int_equal(byte_at("volume/tail", 10 * MIB), 'c');
 }
 
-static void test_fifos_are_kept_and_sockets_skipped(void **state) {
+static void test_fifos_are_kept_and_sockets_skipped(void **) {
     const struct timespec times[2] = {{.tv_sec = 1000}, {.tv_sec = 2000}};
-    (void) state;
     ok(mkfifo("data/fifo", 0600));
     ok(chmod("data/fifo", 0662));
     ok(utimensat(AT_FDCWD, "data/fifo", times, 0));
@@ -104,8 +99,7 @@ static void test_fifos_are_kept_and_sockets_skipped(void **state) {
     assert_true(copy_directory_is_empty("volume"));
 }
 
-static void test_attributes_are_kept(void **state) {
-    (void) state;
+static void test_attributes_are_kept(void **) {
     ok(mkdir("data/dir", 0700));
     put_byte("data/dir/file", 0, 'x');
     ok(chmod("data/dir/file", 04751));
@@ -115,9 +109,8 @@ static void test_attributes_are_kept(void **state) {
     assert_int_equal(getxattr("volume/dir", "user.key", NULL, 0), size);
 }
 
-static void test_depth_is_limited(void **state) {
+static void test_depth_is_limited(void **) {
     struct disk_usage usage = {0};
-    (void) state;
     ok(chdir("data"));
     for (int i = 0; i < WALK_DEPTH_MAX; i++) ok(mkdir("d", 0755) || chdir("d"));
     auto_fd int deepest = open(".", O_PATH | O_CLOEXEC);
@@ -141,8 +134,7 @@ static int replace_then_descend(const struct walk_entry *e, void *flags) {
     return walk_children(e, *(unsigned *) flags, replace_then_descend, flags);
 }
 
-static void test_directory_replaced_by_symlink_is_not_followed(void **state) {
-    (void) state;
+static void test_directory_replaced_by_symlink_is_not_followed(void **) {
     for (unsigned flags = 0; flags <= WALK_ONE_MOUNT; flags++) {
         ok(mkdir("dir", 0755));
         assert_int_equal(walk_path(AT_FDCWD, "dir", flags, replace_then_descend, &flags),

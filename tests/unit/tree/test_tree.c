@@ -24,14 +24,12 @@
 
 static char dir[32];
 
-static int set_up(void **state) {
-    (void) state;
+static int set_up(void **) {
     snprintf(dir, sizeof dir, "/tmp/orlop-tree-XXXXXX");
     return mkdtemp(dir) && chdir(dir) == 0 ? 0 : -1;
 }
 
-static int tear_down(void **state) {
-    (void) state;
+static int tear_down(void **) {
     return chdir("/") == 0 ? fd_remove_tree(AT_FDCWD, dir) : -1;
 }
 
@@ -74,11 +72,10 @@ static int copy(const char *from, const char *name, const char *to, struct err *
     return r;
 }
 
-static void test_goes_where_cp_puts_it(void **state) {
+static void test_goes_where_cp_puts_it(void **) {
     struct err err = {0};
     char deep[300];
     struct stat st;
-    (void) state;
     memset(deep, 'n', 200);
     memcpy(deep, "a/", 2);
     memcpy(deep + 200, "/file", 6);
@@ -139,11 +136,10 @@ static int take(struct buf *b, int root, const char *to, struct err *err) {
     return unpack(in, root, to, err);
 }
 
-static void test_never_leaves(void **state) {
+static void test_never_leaves(void **) {
     struct buf b;
     struct err err = {0};
     struct stat st;
-    (void) state;
     buf_init(&b, 1 << 20);
     assert_int_equal(mkdir("in", 0755), 0);
     put("outside", "safe");
@@ -177,7 +173,7 @@ static int pass(struct err *err) {
     return r;
 }
 
-static void test_takes_nothing_beside_what_was_asked_for(void **state) {
+static void test_takes_nothing_beside_what_was_asked_for(void **) {
     static const struct {
         char type;
         const char *path, *link;
@@ -186,7 +182,6 @@ static void test_takes_nothing_beside_what_was_asked_for(void **state) {
     char path[256] = "logs/";
     struct buf b;
     struct err err = {0};
-    (void) state;
     buf_init(&b, 1 << 20);
     assert_int_equal(mkdir("in", 0755) | mkdir("passed", 0755), 0);
     put("in/.profile", "safe");
@@ -215,7 +210,7 @@ static void test_takes_nothing_beside_what_was_asked_for(void **state) {
 }
 
 /* Who gets what has passed may follow links, as in a container's root, or read a header in another way. */
-static void test_passes_only_what_a_folder_can_be(void **state) {
+static void test_passes_only_what_a_folder_can_be(void **) {
     static const struct {
         char type;
         const char *path, *text;
@@ -228,7 +223,6 @@ static void test_passes_only_what_a_folder_can_be(void **state) {
                      {{'1', "logs/a", ""}}};
     struct buf b;
     struct err err = {0}, cut = {0};
-    (void) state;
     buf_init(&b, 1 << 20);
     assert_int_equal(mkdir("root", 0755), 0);
     put("root/.profile", "safe");
@@ -251,11 +245,10 @@ static void test_passes_only_what_a_folder_can_be(void **state) {
     buf_fini(&b);
 }
 
-static void test_what_was_packed_passes_in_any_pieces(void **state) {
+static void test_what_was_packed_passes_in_any_pieces(void **) {
     static const char *const paths[][2] = {{"/a/", "a"}, {"/a/.", "."}};
     char name[210] = "a/b/";
     struct err err = {0};
-    (void) state;
     memset(name + 4, 'n', 200);
     assert_int_equal(mkdir("a", 0755) | mkdir("a/b", 0755) | mkdir("a/c", 0755), 0);
     assert_int_equal(symlink(name, "a/c/link"), 0);
@@ -283,11 +276,10 @@ static void test_what_was_packed_passes_in_any_pieces(void **state) {
 }
 
 /* `tar c a/b/file` names no folder by itself. */
-static void test_makes_folders_that_are_not_named(void **state) {
+static void test_makes_folders_that_are_not_named(void **) {
     struct buf b;
     struct err err = {0};
     auto_free char *deep = mem_zalloc(TAR_PATH_MAX);
-    (void) state;
     buf_init(&b, 1 << 20);
     assert_int_equal(mkdir("in", 0755), 0);
     assert_int_equal(symlink("..", "in/up"), 0);
@@ -308,10 +300,9 @@ static void test_makes_folders_that_are_not_named(void **state) {
 }
 
 /* A container's own symlinks count as it sees them: "/" is its root. */
-static void test_stays_in_the_root(void **state) {
+static void test_stays_in_the_root(void **) {
     struct buf b;
     struct err err = {0};
-    (void) state;
     buf_init(&b, 1 << 20);
     assert_int_equal(mkdir("root", 0755), 0);
     assert_int_equal(mkdir("root/usr", 0755), 0);
@@ -329,11 +320,10 @@ static void test_stays_in_the_root(void **state) {
 }
 
 /* `tar c` gives a file's second name so; the command line and a container's root, each in its way. */
-static void test_hard_links(void **state) {
+static void test_hard_links(void **) {
     struct buf b;
     struct err err = {0};
     struct stat one, two;
-    (void) state;
     buf_init(&b, 1 << 20);
     assert_int_equal(mkdir("in", 0755), 0);
     put("outside", "safe");
@@ -367,10 +357,9 @@ static void test_hard_links(void **state) {
 }
 
 /* What GNU tar makes of a file with holes: its map may go on behind the header. */
-static void test_sparse_files_are_refused(void **state) {
+static void test_sparse_files_are_refused(void **) {
     struct buf b;
     struct err err = {0};
-    (void) state;
     buf_init(&b, 1 << 20);
     member(&b, 'S', "disk", "", "text");
     assert_int_equal(take(&b, -1, ".", &err), -EBADMSG);
@@ -378,10 +367,9 @@ static void test_sparse_files_are_refused(void **state) {
     buf_fini(&b);
 }
 
-static void test_takes_away(void **state) {
+static void test_takes_away(void **) {
     struct buf b;
     struct err err = {0};
-    (void) state;
     buf_init(&b, 1 << 20);
     assert_int_equal(mkdir("d", 0755), 0);
     assert_int_equal(mkdir("d/old", 0755), 0);
@@ -402,8 +390,7 @@ static void test_takes_away(void **state) {
     buf_fini(&b);
 }
 
-static void test_numbers_and_names_survive(void **state) {
-    (void) state;
+static void test_numbers_and_names_survive(void **) {
     struct buf b;
     struct err err = {0};
     auto_free struct tar_member *m = mem_zalloc(sizeof *m), *back = mem_zalloc(sizeof *back);
@@ -428,10 +415,9 @@ static void test_numbers_and_names_survive(void **state) {
     buf_fini(&b);
 }
 
-static void test_file_header_holds_any_size(void **state) {
+static void test_file_header_holds_any_size(void **) {
     static struct tar_member m;
     uint8_t block[TAR_BLOCK];
-    (void) state;
     for (uint64_t size = 1; size < UINT64_C(1) << 50; size *= 2) {
         tar_file_header(block, "layer.tar", size);
         assert_int_equal(tar_parse_header(block, &m, NULL), 1);

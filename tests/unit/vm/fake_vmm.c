@@ -342,8 +342,7 @@ static void *thread_stack(void) {
     return p + SIZE;
 }
 
-static int thread(void *unused) {
-    (void) unused;
+static int thread(void *) {
     return 0;
 }
 

@@ -30,8 +30,7 @@ struct lz4_case {
 #define CASE(name, in, result, out)                                                                \
     { name, in, sizeof(in) - 1, result, out }
 
-static void test_lz4_blocks(void **state) {
-    (void) state;
+static void test_lz4_blocks(void **) {
     static const struct lz4_case cases[] = {
         CASE("literals",
              FRAME "\x04\0\0\0\x30"
@@ -90,8 +89,7 @@ static void test_lz4_blocks(void **state) {
 
 /* --- kernels --- */
 
-static void test_what_is_no_kernel_is_refused(void **state) {
-    (void) state;
+static void test_what_is_no_kernel_is_refused(void **) {
     uint8_t image[4096] = {0}, *out = NULL;
     char version[KERNEL_VERSION_MAX];
     size_t n;
@@ -108,8 +106,7 @@ static void test_what_is_no_kernel_is_refused(void **state) {
     assert_null(out);
 }
 
-static void test_a_bzimage_gives_its_version(void **state) {
-    (void) state;
+static void test_a_bzimage_gives_its_version(void **) {
     uint8_t image[4096] = {0};
     char version[KERNEL_VERSION_MAX];
     memcpy(image + 0x202, "HdrS\x0f\x02", 6);
@@ -121,8 +118,7 @@ static void test_a_bzimage_gives_its_version(void **state) {
     assert_int_equal(kernel_version(image, sizeof image, version, NULL), -EBADMSG);
 }
 
-static void test_a_vmlinux_is_taken_as_it_is(void **state) {
-    (void) state;
+static void test_a_vmlinux_is_taken_as_it_is(void **) {
     uint8_t image[1024] = ELFMAG, *out = NULL;
     char version[KERNEL_VERSION_MAX];
     size_t n;
@@ -153,8 +149,7 @@ static size_t gzip(const void *in, size_t n, void *out, size_t size) {
 }
 
 /* The size behind it is its own, and belongs to it. */
-static void test_a_kernel_packed_with_gzip_is_unpacked(void **state) {
-    (void) state;
+static void test_a_kernel_packed_with_gzip_is_unpacked(void **) {
     uint8_t vmlinux[1024] = ELFMAG, image[4096] = {0}, *out = NULL;
     size_t n, packed = gzip(vmlinux, sizeof vmlinux, image + 1024, sizeof image - 1024);
     image[0x1f1] = 1; /* sector of setup code */
@@ -177,8 +172,7 @@ static const char dep[] =
 static const char builtin[] =
     "k/virtio_mmio.ko\nk/virtio_console.ko\nk/overlay.ko\nk/ext4.ko\nk/erofs.ko\n";
 
-static void test_drivers_come_after_what_they_need(void **state) {
-    (void) state;
+static void test_drivers_come_after_what_they_need(void **) {
     struct strv paths = {0};
     static const char *const expected[] = {"k/ring.ko",          "k/virtio.ko",
                                            "k/virtio-blk.ko.xz", "k/failover.ko",
@@ -195,8 +189,7 @@ static void test_drivers_come_after_what_they_need(void **state) {
     assert_string_equal(name, "virtio_blk.ko");
 }
 
-static void test_a_kernel_without_a_driver_is_refused(void **state) {
-    (void) state;
+static void test_a_kernel_without_a_driver_is_refused(void **) {
     struct strv paths = {0};
     struct err err = {0};
     assert_int_equal(modules_choose(dep, "k/overlay.ko\nk/ext4.ko\nk/erofs.ko\nk/virtio_mmio.ko\n",
@@ -206,8 +199,7 @@ static void test_a_kernel_without_a_driver_is_refused(void **state) {
     strv_fini(&paths);
 }
 
-static void test_signatures_are_left_out(void **state) {
-    (void) state;
+static void test_signatures_are_left_out(void **) {
     static const char with[] = "code"
                                "sig"
                                "\0\0\2\0\0\0\0\0\0\0\0\3"
@@ -222,8 +214,7 @@ static void test_signatures_are_left_out(void **state) {
 
 /* --- the initramfs --- */
 
-static void test_cpio_is_padded_and_ends(void **state) {
-    (void) state;
+static void test_cpio_is_padded_and_ends(void **) {
     struct buf b;
     buf_init(&b, 4096);
     cpio_add_file(&b, "init", 0555, "abcde", 5);

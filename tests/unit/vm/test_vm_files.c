@@ -9,8 +9,7 @@
 
 #include "runtime/vm/files.h"
 
-static void test_libraries_are_found_once(void **state) {
-    (void) state;
+static void test_libraries_are_found_once(void **) {
     struct strv v = {0};
     assert_int_equal(vm_parse_libraries("\tlinux-vdso.so.1 (0x00007ffd)\n"
                                         "\tlibz.so.1 => /lib/x86_64-linux-gnu/libz.so.1 (0x1)\n"
@@ -25,8 +24,7 @@ static void test_libraries_are_found_once(void **state) {
     strv_fini(&v);
 }
 
-static void test_versions(void **state) {
-    (void) state;
+static void test_versions(void **) {
     assert_int_equal(vm_parse_version("QEMU emulator version 7.2.22 (Debian 1:7.2)\n"), 7);
     assert_int_equal(vm_parse_version("QEMU emulator version 10.0.2\n"), 10);
     assert_int_equal(vm_parse_version("hello\n"), 0);

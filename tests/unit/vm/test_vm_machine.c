@@ -44,14 +44,12 @@ static int fake_arguments(const Orlop__VmOrder *o, const struct vmm_ends *e, str
     return 0;
 }
 
-static int fake_load(struct vmm_monitor *m, int in, struct err *err) {
-    (void) m;
+static int fake_load(struct vmm_monitor *, int in, struct err *err) {
     return !copy_mode || str_eq(copy_mode, "other QEMU")
                ? err_say(err, -EPROTO, "state of another version")
                : fcntl(in, F_GETFD);
 }
-static int fake_save(struct vmm_monitor *m, const struct vmm_save *how, struct err *err) {
-    (void) m;
+static int fake_save(struct vmm_monitor *, const struct vmm_save *how, struct err *err) {
     dprintf(2, "stopped\n");
     return write(how->out, "state", 5) == 5 ? 0 : err_set(err, -errno, "the state");
 }
@@ -165,8 +163,7 @@ static int take(struct vmm_monitor *m, const char *line) {
 }
 
 /* QEMU answers our greeting, too: that is no command's answer. */
-static void test_answers_belong_to_commands(void **state) {
-    (void) state;
+static void test_answers_belong_to_commands(void **) {
     struct vmm_monitor m = {.fd = open("/dev/null", O_WRONLY | O_CLOEXEC)};
     assert_int_equal(take(&m, "{\"QMP\": {\"version\": {\"qemu\": {\"major\": 7}}}}"), 0);
     assert_false(m.greeted);
@@ -204,8 +201,7 @@ static void test_answers_belong_to_commands(void **state) {
     }
 }
 
-static void test_a_state_is_saved_through_a_socket(void **state) {
-    (void) state;
+static void test_a_state_is_saved_through_a_socket(void **) {
     int ends[2], status;
     char saved[8] = "";
     auto_fd int file = memfd_create("state", MFD_CLOEXEC);
@@ -228,8 +224,7 @@ static void test_a_state_is_saved_through_a_socket(void **state) {
 
 /* --- how workloads end --- */
 
-static void test_a_workload_runs_and_ends(void **state) {
-    (void) state;
+static void test_a_workload_runs_and_ends(void **) {
     char text[64];
     struct vm v = start_vm("code");
     assert_string_equal(read_all(v.out, text, sizeof text), "to stdout\n");
@@ -242,8 +237,7 @@ static void test_a_workload_runs_and_ends(void **state) {
 }
 
 /* What becomes of a copy; "": it runs. */
-static void test_a_copy_that_does_not_wake_is_booted(void **state) {
-    (void) state;
+static void test_a_copy_that_does_not_wake_is_booted(void **) {
     static const struct {
         const char *mode, *out, *why;
     } cases[] = {{"copy", "a copy\n", ""},
@@ -270,9 +264,8 @@ static void test_a_copy_that_does_not_wake_is_booted(void **state) {
     }
 }
 
-static void test_a_machine_that_runs_keeps_no_template(void **state) {
+static void test_a_machine_that_runs_keeps_no_template(void **) {
     char path[48], link[32] = "";
-    (void) state;
     template_fd = memfd_create("template", MFD_CLOEXEC | MFD_ALLOW_SEALING);
     assert_int_equal(ftruncate(template_fd, TEMPLATE_BYTES), 0);
     copy_mode = "other QEMU";
@@ -296,8 +289,7 @@ static struct vm_save_response await_answer(int socket) {
 }
 
 /* The guest ends with 0 when it is told to go on. */
-static void test_it_goes_on_whenever_its_saver_goes(void **state) {
-    (void) state;
+static void test_it_goes_on_whenever_its_saver_goes(void **) {
     enum { UNANSWERED, STANDS, ASKED, SAVED, FAILED, STEPS };
     for (int step = 0; step < STEPS; step++) {
         char text[64];
@@ -334,8 +326,7 @@ static struct vm start_idle_vm(int state_file) {
     return v;
 }
 
-static void test_a_vm_that_cannot_be_saved_keeps_running(void **state) {
-    (void) state;
+static void test_a_vm_that_cannot_be_saved_keeps_running(void **) {
     char text[64];
     auto_fd int full = open("/dev/full", O_WRONLY | O_CLOEXEC);
     struct vm v = start_idle_vm(full);
@@ -355,8 +346,7 @@ static bool is_suspended(const struct vm *v) {
     return suspended;
 }
 
-static void test_a_vm_that_cannot_be_resumed_fails(void **state) {
-    (void) state;
+static void test_a_vm_that_cannot_be_resumed_fails(void **) {
     auto_fd int file = memfd_create("state", MFD_CLOEXEC);
     struct vm v = start_idle_vm(file);
     while (!is_suspended(&v)) assert_int_equal(poll(&(struct pollfd){v.out, POLLIN, 0}, 1, 10), 0);
@@ -367,8 +357,7 @@ static void test_a_vm_that_cannot_be_resumed_fails(void **state) {
     orlop__vm_report__free_unpacked(r, NULL);
 }
 
-static void test_who_stands_still_unasked_is_ended(void **state) {
-    (void) state;
+static void test_who_stands_still_unasked_is_ended(void **) {
     struct vm v = start_vm("still unasked");
     assert_int_equal(end_vm(&v), VM_EXIT_FAILED);
     Orlop__VmReport *r = read_report(&v);
@@ -376,8 +365,7 @@ static void test_who_stands_still_unasked_is_ended(void **state) {
     orlop__vm_report__free_unpacked(r, NULL);
 }
 
-static void test_want_of_memory_is_told(void **state) {
-    (void) state;
+static void test_want_of_memory_is_told(void **) {
     struct vm v = start_vm("oom");
     assert_int_equal(end_vm(&v), 128 + SIGKILL);
     Orlop__VmReport *r = read_report(&v);
@@ -385,8 +373,7 @@ static void test_want_of_memory_is_told(void **state) {
     orlop__vm_report__free_unpacked(r, NULL);
 }
 
-static void test_signals_reach_the_workload(void **state) {
-    (void) state;
+static void test_signals_reach_the_workload(void **) {
     static const struct {
         int sent, got;
     } cases[] = {
@@ -401,8 +388,7 @@ static void test_signals_reach_the_workload(void **state) {
 }
 
 /* Signals that wait are one of each kind, and the first tells whose it is. */
-static void test_an_end_behind_a_users_sigchld_is_heard(void **state) {
-    (void) state;
+static void test_an_end_behind_a_users_sigchld_is_heard(void **) {
     char path[64];
     auto_free char *child = NULL;
     size_t n;
@@ -425,8 +411,7 @@ static void test_an_end_behind_a_users_sigchld_is_heard(void **state) {
     fd_close(&v.report);
 }
 
-static void test_a_stop_while_it_boots_ends_it(void **state) {
-    (void) state;
+static void test_a_stop_while_it_boots_ends_it(void **) {
     struct vm v = start_vm("silence");
     assert_int_equal(kill(v.pid, 0), 0);
     struct timespec ms = {.tv_nsec = 1000000};
@@ -440,8 +425,7 @@ static void test_a_stop_while_it_boots_ends_it(void **state) {
 }
 
 /* More than there is credit for at once, and than pipes hold. */
-static void test_streams_carry_any_amount(void **state) {
-    (void) state;
+static void test_streams_carry_any_amount(void **) {
     enum { SIZE = 3 << 20 };
     struct vm v = start_vm("cat");
     pid_t writer = fork();
@@ -460,8 +444,7 @@ static void test_streams_carry_any_amount(void **state) {
 
 /* --- what is told when it does not work --- */
 
-static void test_failures_say_why(void **state) {
-    (void) state;
+static void test_failures_say_why(void **) {
     static const struct {
         const char *mode, *phase, *text;
     } cases[] = {
@@ -490,8 +473,7 @@ static void test_failures_say_why(void **state) {
     }
 }
 
-static void test_a_guest_that_never_answers_is_ended(void **state) {
-    (void) state;
+static void test_a_guest_that_never_answers_is_ended(void **) {
     fake.boot_ms = 50;
     struct vm v = start_vm("silence");
     fake.boot_ms = 60000;
@@ -501,8 +483,7 @@ static void test_a_guest_that_never_answers_is_ended(void **state) {
     orlop__vm_report__free_unpacked(r, NULL);
 }
 
-static void test_without_a_monitor_it_says_so(void **state) {
-    (void) state;
+static void test_without_a_monitor_it_says_so(void **) {
     fake.program = "/nowhere/qemu";
     struct vm v = start_vm("code");
     fake.program = FAKE_VMM;
@@ -514,8 +495,7 @@ static void test_without_a_monitor_it_says_so(void **state) {
 }
 
 /* Output that nobody reads, beyond the credit: the guest is ended, whatever it would still send. */
-static void test_more_than_there_is_credit_for_ends_it(void **state) {
-    (void) state;
+static void test_more_than_there_is_credit_for_ends_it(void **) {
     struct vm v = start_vm("too much");
     int status;
     struct rusage u;
@@ -539,8 +519,7 @@ static void test_more_than_there_is_credit_for_ends_it(void **state) {
     fd_close(&v.report);
 }
 
-static void test_a_flood_on_the_console_costs_no_memory(void **state) {
-    (void) state;
+static void test_a_flood_on_the_console_costs_no_memory(void **) {
     struct vm v = start_vm("console flood");
     int status;
     struct rusage u;
@@ -585,8 +564,7 @@ static int wait_exec(pid_t pid) {
     return status;
 }
 
-static void test_execs_end_as_they_end_in_the_guest(void **state) {
-    (void) state;
+static void test_execs_end_as_they_end_in_the_guest(void **) {
     char text[64];
     int out, other;
     pid_t sleeper = start_exec("sleep", &other); /* it waits: for a socket, then for the workload */
@@ -610,8 +588,7 @@ static void test_execs_end_as_they_end_in_the_guest(void **state) {
     fd_close(&other);
 }
 
-static void test_an_exec_without_a_machine_fails(void **state) {
-    (void) state;
+static void test_an_exec_without_a_machine_fails(void **) {
     int out;
     pid_t pid = start_exec("date", &out);
     assert_int_equal(wait_exec(pid), 126 << 8);
@@ -620,8 +597,7 @@ static void test_an_exec_without_a_machine_fails(void **state) {
 
 /* --- the cage --- */
 
-static void test_the_monitor_can_do_next_to_nothing(void **state) {
-    (void) state;
+static void test_the_monitor_can_do_next_to_nothing(void **) {
     static const char expected[] = "open to write: refused\n"
                                    "open /dev/null to write: refused\n"
                                    "creat: refused\n"
@@ -660,8 +636,7 @@ static void test_the_monitor_can_do_next_to_nothing(void **state) {
 }
 
 /* Its image is larger. A smaller disk would be within its file size limit, so it must get no descriptor of that. */
-static void test_the_monitor_cannot_grow_its_disk(void **state) {
-    (void) state;
+static void test_the_monitor_cannot_grow_its_disk(void **) {
     static const char expected[] = "write its last byte: done\n"
                                    "write behind it: failed\n"
                                    "truncate: failed\n"
@@ -705,21 +680,18 @@ static void test_the_monitor_cannot_grow_its_disk(void **state) {
     fd_close(&image.fd);
 }
 
-static int make_folder(void **state) {
-    (void) state;
+static int make_folder(void **) {
     if (!mkdtemp(folder)) return -1;
     snprintf(socket_path, sizeof socket_path, "%s/s", folder);
     snprintf(save_path, sizeof save_path, "%s/save", folder);
     return 0;
 }
 
-static int remove_folder(void **state) {
-    (void) state;
+static int remove_folder(void **) {
     return fd_remove_tree(AT_FDCWD, folder);
 }
 
-static int remove_socket(void **state) {
-    (void) state;
+static int remove_socket(void **) {
     unlink(socket_path);
     return 0;
 }

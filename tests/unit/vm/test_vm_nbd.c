@@ -55,8 +55,7 @@ static int exchange(int disk, struct nbd_request q, char data[static 4]) {
     return r < 0 ? r : (int) be32toh(reply.error);
 }
 
-static void test_data_is_written_read_and_zeroed(void **state) {
-    (void) state;
+static void test_data_is_written_read_and_zeroed(void **) {
     char data[] = "abcd", back[4] = "";
     auto_fd int disk = make_disk();
     assert_int_equal(exchange(disk, request(NBD_WRITE, SIZE - 4, 4), data), 0);
@@ -66,8 +65,7 @@ static void test_data_is_written_read_and_zeroed(void **state) {
     assert_memory_equal(back, "a\0\0d", 4);
 }
 
-static void test_file_errors_reach_the_client(void **state) {
-    (void) state;
+static void test_file_errors_reach_the_client(void **) {
     char data[] = "abcd";
     auto_fd int full = open("/dev/full", O_WRONLY | O_CLOEXEC);
     assert_int_equal(exchange(full, request(NBD_WRITE, 0, 4), data), ENOSPC);
@@ -75,8 +73,7 @@ static void test_file_errors_reach_the_client(void **state) {
     assert_int_equal(exchange(full, request(NBD_FLUSH, 0, 0), data), EIO);
 }
 
-static void test_no_request_grows_the_disk(void **state) {
-    (void) state;
+static void test_no_request_grows_the_disk(void **) {
     static const uint64_t outside[] = {SIZE - 3, SIZE, INT64_MAX, UINT64_MAX - 1};
     char data[] = "abcd";
     unsigned seed = 1;

@@ -38,8 +38,7 @@ static char *words(bool emulated) {
 }
 
 /* What a kernel measures while the host runs somebody else it can correct by the PM timer, which microvm lacks. */
-static void test_an_emulated_machine_has_a_timer_to_measure_by(void **state) {
-    (void) state;
+static void test_an_emulated_machine_has_a_timer_to_measure_by(void **) {
     auto_free char *text = words(true);
     assert_non_null(strstr(text, " -M q35,"));
     assert_non_null(strstr(text, " virtio-blk-pci,"));
@@ -48,8 +47,7 @@ static void test_an_emulated_machine_has_a_timer_to_measure_by(void **state) {
     assert_null(strstr(text, "microvm"));
 }
 
-static void test_with_kvm_a_machine_has_next_to_nothing(void **state) {
-    (void) state;
+static void test_with_kvm_a_machine_has_next_to_nothing(void **) {
     auto_free char *text = words(false);
     assert_non_null(strstr(text, " -M microvm,"));
     assert_non_null(strstr(text, " virtio-blk-device,"));
@@ -57,15 +55,13 @@ static void test_with_kvm_a_machine_has_next_to_nothing(void **state) {
     assert_null(strstr(text, "tsc"));
 }
 
-static void test_kvm_guest_has_an_rtc_and_no_nested_virtualization(void **state) {
-    (void) state;
+static void test_kvm_guest_has_an_rtc_and_no_nested_virtualization(void **) {
     auto_free char *text = words(false);
     assert_non_null(strstr(text, ",rtc=on"));
     assert_non_null(strstr(text, " -cpu host,vmx=off,svm=off,pmu=off "));
 }
 
-static void test_guest_memory_is_not_offered_to_ksm(void **state) {
-    (void) state;
+static void test_guest_memory_is_not_offered_to_ksm(void **) {
     auto_free char *emulated = words(true), *kvm = words(false);
     assert_non_null(strstr(emulated, ",mem-merge=off"));
     assert_non_null(strstr(kvm, ",mem-merge=off"));
@@ -76,8 +72,7 @@ static int event(struct vmm_monitor *m, const char *name, struct err *err) {
     return qmp_handle_line(m, line, strlen(line), err);
 }
 
-static void test_an_unrequested_stop_is_a_failure(void **state) {
-    (void) state;
+static void test_an_unrequested_stop_is_a_failure(void **) {
     struct vmm_monitor m = {.stop_requested = true};
     struct err err = {0};
     assert_int_equal(event(&m, "STOP", &err), 0);
@@ -92,8 +87,7 @@ static void test_an_unrequested_stop_is_a_failure(void **state) {
 }
 
 /* tests/integration/microvm/vm_disks.sh measures the effect. */
-static void test_disks_share_one_rate_limit(void **state) {
-    (void) state;
+static void test_disks_share_one_rate_limit(void **) {
     auto_free char *text = words(false);
     assert_non_null(
         strstr(text, ".group=disks,throttling.bps-read=4096,throttling.bps-write=4096,"));

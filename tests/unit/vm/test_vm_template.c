@@ -25,26 +25,22 @@ enum { MIB = 1 << 20, SIZE = 4 * MIB, PAGE = 4096 };
 static int save_result, went_on;
 static char loaded[16];
 
-static int save(struct vmm_monitor *m, const struct vmm_save *how, struct err *err) {
-    (void) m;
+static int save(struct vmm_monitor *, const struct vmm_save *how, struct err *err) {
     return save_result < 0 ? err_set(err, save_result, "save") : fd_write_all(how->out, "state", 5);
 }
 
-static int load(struct vmm_monitor *m, int in, struct err *err) {
-    (void) m;
+static int load(struct vmm_monitor *, int in, struct err *err) {
     (void) err;
     return fd_read_full(in, loaded, sizeof loaded - 1) < 0 ? -EIO : 0;
 }
 
-static int go_on(struct vmm_monitor *m, struct err *err) {
-    (void) m;
+static int go_on(struct vmm_monitor *, struct err *err) {
     (void) err;
     went_on++;
     return 0;
 }
 
-static int await(struct vmm_monitor *m, struct err *err) {
-    (void) m;
+static int await(struct vmm_monitor *, struct err *err) {
     (void) err;
     return 0;
 }
@@ -79,8 +75,7 @@ static void tear_down(struct fixture *f) {
     fd_close(&f->template.fd_state);
 }
 
-static void test_a_copy_has_what_the_machine_had(void **state) {
-    (void) state;
+static void test_a_copy_has_what_the_machine_had(void **) {
     struct fixture f;
     struct stat st;
     char page[PAGE + 1];
@@ -111,8 +106,7 @@ static void test_a_copy_has_what_the_machine_had(void **state) {
     tear_down(&f);
 }
 
-static void test_what_cannot_be_copied_goes_on(void **state) {
-    (void) state;
+static void test_what_cannot_be_copied_goes_on(void **) {
     struct fixture f;
     set_up(&f);
     save_result = -EIO;
@@ -175,8 +169,7 @@ static void change(struct saving *s, size_t what) {
     if (what == 8) assert_int_equal(ftruncate(s->saved.fd_facts, 3), 0);
 }
 
-static void test_it_goes_on_only_where_all_is_the_same(void **state) {
-    (void) state;
+static void test_it_goes_on_only_where_all_is_the_same(void **) {
     static const char *const said[] = {
         "",         "another kernel", "version of QEMU",    "CPU type",      "another size",
         "networks", "the image disk", "a disk has changed", "another kernel"};
@@ -203,8 +196,7 @@ static void test_it_goes_on_only_where_all_is_the_same(void **state) {
 }
 
 /* Whoever has written its file. */
-static void test_no_more_is_copied_than_its_memory(void **state) {
-    (void) state;
+static void test_no_more_is_copied_than_its_memory(void **) {
     struct fixture f;
     set_up(&f);
     assert_int_equal(sparse_copy_file(f.memory, f.template.fd_memory, MIB), 0);

@@ -26,8 +26,7 @@ static void fill(void) {
     assert_int_equal(fcntl(fds[1], F_ADD_SEALS, F_SEAL_WRITE), 0);
 }
 
-static void test_the_second_start_leaves_one_for_the_third(void **state) {
-    (void) state;
+static void test_the_second_start_leaves_one_for_the_third(void **) {
     assert_int_equal(start(1, 1), VM_TEMPLATE_NONE);
     assert_int_equal(start(1, 2), VM_TEMPLATE_MAKE);
     assert_int_equal(start(1, 3), VM_TEMPLATE_NONE);
@@ -37,8 +36,7 @@ static void test_the_second_start_leaves_one_for_the_third(void **state) {
     vm_templates_fini(&all);
 }
 
-static void test_one_that_a_copy_found_bad_is_made_again(void **state) {
-    (void) state;
+static void test_one_that_a_copy_found_bad_is_made_again(void **) {
     assert_int_equal(start(1, 1), VM_TEMPLATE_NONE);
     assert_int_equal(start(1, 2), VM_TEMPLATE_MAKE);
     fill();
@@ -49,9 +47,8 @@ static void test_one_that_a_copy_found_bad_is_made_again(void **state) {
     vm_templates_fini(&all);
 }
 
-static void test_a_machine_that_has_read_its_disks_leaves_none(void **state) {
+static void test_a_machine_that_has_read_its_disks_leaves_none(void **) {
     const struct vm_kind k = {.boot = "0123", .reads_disks = true};
-    (void) state;
     for (int now_ms = 1; now_ms < 4; now_ms++)
         assert_int_equal(vm_templates_choose(&all, &k, now_ms, fds), VM_TEMPLATE_NONE);
     vm_templates_fini(&all);
@@ -63,8 +60,7 @@ static bool any_told(void) {
     return any;
 }
 
-static void test_one_that_cannot_be_made_is_tried_again(void **state) {
-    (void) state;
+static void test_one_that_cannot_be_made_is_tried_again(void **) {
     assert_int_equal(start(1, 1), VM_TEMPLATE_NONE);
     assert_int_equal(start(1, 2), VM_TEMPLATE_MAKE);
     assert_int_equal(write(fds[1], "no", 2), 2);
@@ -77,8 +73,7 @@ static void test_one_that_cannot_be_made_is_tried_again(void **state) {
     vm_templates_fini(&all);
 }
 
-static void test_one_that_nobody_filled_is_made_again(void **state) {
-    (void) state;
+static void test_one_that_nobody_filled_is_made_again(void **) {
     assert_int_equal(start(1, 1), VM_TEMPLATE_NONE);
     assert_int_equal(start(1, 2), VM_TEMPLATE_MAKE);
     assert_int_equal(start(1, 500000), VM_TEMPLATE_NONE);
@@ -86,8 +81,7 @@ static void test_one_that_nobody_filled_is_made_again(void **state) {
     vm_templates_fini(&all);
 }
 
-static void test_the_one_used_longest_ago_makes_room(void **state) {
-    (void) state;
+static void test_the_one_used_longest_ago_makes_room(void **) {
     for (uint32_t cpus = 1; cpus <= TEMPLATES_MAX; cpus++)
         assert_int_equal(start(cpus, cpus), VM_TEMPLATE_NONE);
     assert_int_equal(start(1, 10), VM_TEMPLATE_MAKE);

@@ -240,8 +240,7 @@ static void add_missing_image_issue(struct call *c) {
     if (p->pull_failed) add_issue_at(c, p->path, d->why.text, false);
 }
 
-static void ignore_progress(struct call *c, const uint8_t *body, size_t len) {
-    (void) c, (void) body, (void) len;
+static void ignore_progress(struct call *, const uint8_t *, size_t) {
 }
 
 static void on_pulled(struct call *c, const struct err *err) {
@@ -333,8 +332,7 @@ static void pin_images(struct call *c) {
 
 /* --- the files --------------------------------------------------------------------------------- */
 
-static const Orlop__AppVariables *fetched_variables(void *ctx, const char *app) {
-    (void) app;
+static const Orlop__AppVariables *fetched_variables(void *ctx, const char *) {
     return ((const struct deploying *) ctx)->variables;
 }
 
@@ -448,9 +446,8 @@ static void free_deploy_state(struct call *c) {
     strv_fini(&d->pulls);
 }
 
-void deploy_begin(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
+void deploy_begin(struct call *c, const struct api_call *, ProtobufCMessage *request) {
     const Orlop__DeployRequest *wish = (void *) request;
-    (void) what;
     if (wish->n_files + wish->n_compose + wish->n_profiles + wish->n_logins + wish->n_executable >
         DEPLOY_FILES_MAX) {
         reply_error_with_status(c, 413, -E2BIG, "too many files, profiles and logins (at most %d)",

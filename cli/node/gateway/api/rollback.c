@@ -67,9 +67,8 @@ static void send_next_request(struct call *c) {
     }
 }
 
-void rollback_begin(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
+void rollback_begin(struct call *c, const struct api_call *, ProtobufCMessage *request) {
     const Orlop__RollbackRequest *params = (void *) request;
-    (void) what;
     if (params->n_services > ROLLBACK_NAMES_MAX) { /* bounds the copy that the call retains */
         reply_error_with_status(c, 413, -E2BIG, "too many service names (at most %d)",
                                 ROLLBACK_NAMES_MAX);

@@ -19,8 +19,7 @@ static void on_metrics_stream_end(struct call *c, const struct err *err) {
     http_end(c->http);
 }
 
-void scrape_metrics(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
-    (void) what;
+void scrape_metrics(struct call *c, const struct api_call *, ProtobufCMessage *request) {
     call_open_scheduler_stream(c, ORLOP__METHOD__METRICS, request, on_scraped_text,
                                on_metrics_stream_end);
 }
@@ -44,8 +43,7 @@ static void reply_targets(struct call *c) {
     call_respond(c, 200, all);
 }
 
-void scrape_targets(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
-    (void) what;
+void scrape_targets(struct call *c, const struct api_call *, ProtobufCMessage *request) {
     call_request_untyped(c, ORLOP__METHOD__NODE_LIST, request, &c->data);
     call_then(c, reply_targets);
 }

@@ -120,9 +120,8 @@ static const struct api_call *find_call(const char *path, struct endpoint *ret) 
     return NULL;
 }
 
-static void serve_openapi(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
+static void serve_openapi(struct call *c, const struct api_call *, ProtobufCMessage *) {
     static struct buf text; /* cached, because this endpoint needs no token */
-    (void) what, (void) request;
     if (!text.len) {
         json_t *document = openapi_new();
         for (size_t i = 0; i < array_len(local_endpoints); i++)
@@ -222,7 +221,7 @@ static void authenticate_and_dispatch(struct call *c, const struct http_auth_hea
     struct err err = {0};
     *in = (struct admission){.what = what, .handler = e->handler};
     if (!e->open)
-        (void) !http_auth_read_bearer(h, c->bearer.secret, c->bearer.tenant, &err);
+        (void) http_auth_read_bearer(h, c->bearer.secret, c->bearer.tenant, &err);
     else if (http_body_len(c->http) > SERVE_LOGIN_MAX)
         (void) err_say(&err, -E2BIG, "the request body is too large");
     if (err.code) {

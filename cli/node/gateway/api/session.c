@@ -40,8 +40,7 @@ static void reply_token_info(struct call *c) {
     reply_message(c, &((struct session *) c->data)->info->base);
 }
 
-void session_whoami(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
-    (void) what, (void) request;
+void session_whoami(struct call *c, const struct api_call *, ProtobufCMessage *) {
     session_request_token_info(c, &alloc_session_state(c)->info);
     call_then(c, reply_token_info);
 }
@@ -65,10 +64,9 @@ static void reply_token(struct call *c) {
     reply_message(c, &m.base);
 }
 
-void session_login(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
+void session_login(struct call *c, const struct api_call *, ProtobufCMessage *request) {
     const Orlop__LoginRequest *login = (void *) request;
     Orlop__OwnTokenRequest q = own_token_request(c);
-    (void) what;
     if (token_api_parse(login->link, c->bearer.secret) < 0) {
         call_fail(c,
                   &(struct err){.code = -ENOKEY,
@@ -87,19 +85,17 @@ static void reply_logged_out(struct call *c) {
     call_respond(c, 200, json_object());
 }
 
-void session_logout(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
+void session_logout(struct call *c, const struct api_call *, ProtobufCMessage *) {
     Orlop__OwnTokenRequest q = own_token_request(c);
-    (void) what, (void) request;
     q.request = call_next_request_id(c);
     call_request(c, ORLOP__METHOD__TOKEN_END, &q, &alloc_session_state(c)->written);
     call_then(c, reply_logged_out);
 }
 
-void session_make_token(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
+void session_make_token(struct call *c, const struct api_call *, ProtobufCMessage *request) {
     const Orlop__TokenMakeRequest *params = (void *) request;
     Orlop__TokenCreateRequest q = ORLOP__TOKEN_CREATE_REQUEST__INIT;
     struct session *s = alloc_session_state(c);
-    (void) what;
     q.request = call_next_request_id(c);
     q.kind = ORLOP__TOKEN_KIND__TOKEN_API;
     q.role = params->role;
@@ -127,18 +123,16 @@ static void reply_sign_in_start(struct call *c) {
     reply_message(c, &((struct session *) c->data)->start->base);
 }
 
-void session_start_sign_in(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
+void session_start_sign_in(struct call *c, const struct api_call *, ProtobufCMessage *request) {
     Orlop__SignInStartRequest *q = (void *) request;
-    (void) what;
     q->redirect_uri = dashboard_address(c);
     call_request(c, ORLOP__SSO_METHOD__SIGN_IN_START, q, &alloc_session_state(c)->start);
     call_then(c, reply_sign_in_start);
 }
 
-void session_sign_in(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
+void session_sign_in(struct call *c, const struct api_call *, ProtobufCMessage *request) {
     Orlop__SignInRequest *q = (void *) request;
     struct session *s = alloc_session_state(c);
-    (void) what;
     q->redirect_uri = dashboard_address(c);
     q->request = call_next_request_id(c);
     q->hash = make_secret(s);
@@ -185,11 +179,9 @@ static void create_invitation(struct call *c) {
     call_then(c, reply_invitation);
 }
 
-void session_invite_context(struct call *c, const struct api_call *what,
-                            ProtobufCMessage *request) {
+void session_invite_context(struct call *c, const struct api_call *, ProtobufCMessage *) {
     const Orlop__Empty q = ORLOP__EMPTY__INIT;
     struct session *s = alloc_session_state(c);
-    (void) what, (void) request;
     session_request_token_info(c, &s->info);
     call_request(c, ORLOP__METHOD__CLUSTER_SHOW, &q, &s->cluster);
     call_then(c, create_invitation);

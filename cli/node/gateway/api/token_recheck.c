@@ -20,9 +20,8 @@ struct bearer {
 
 static struct list bearers = {&bearers, &bearers};
 
-static void on_token_checked(void *ctx, struct bus_stream *s, const struct err *err) {
+static void on_token_checked(void *ctx, struct bus_stream *, const struct err *err) {
     struct bearer *b = ctx;
-    (void) s;
     b->in_flight = false;
     if (err->code == -ENOKEY) http_server_deauthenticate(b->orlop->server, b);
 }

@@ -79,9 +79,8 @@ static void free_import_state(struct call *c) {
     arena_fini(&x->arena);
 }
 
-void variable_import_begin(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
+void variable_import_begin(struct call *c, const struct api_call *, ProtobufCMessage *request) {
     enum { VARIABLES_BYTES = 4 << 20 }; /* more than an app can store */
-    (void) what;
     struct importing *x = c->data = need(arena_alloc(&c->arena, sizeof *x));
     x->request = need(arena_copy(&c->arena, request));
     orlop__variable_change_request__init(&x->change);

@@ -173,9 +173,8 @@ static void free_websocket(struct call *c) {
     ws_frame_fini(&((struct ws_session *) c->data)->frames);
 }
 
-void websocket_begin(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
+void websocket_begin(struct call *c, const struct api_call *what, ProtobufCMessage *) {
     char accept[WS_FRAME_ACCEPT_MAX];
-    (void) request;
     if (!http_auth_list_contains(http_header(c->http, "Upgrade"), "websocket") ||
         !http_auth_list_contains(http_header(c->http, "Sec-WebSocket-Version"), "13") ||
         !ws_frame_accept_key(http_header(c->http, "Sec-WebSocket-Key"), accept)) {

@@ -85,8 +85,8 @@ static int write_build_file(const char *name, char *text, struct err *err) {
 static void set_environment(const char *dir) {
     ensure(setenv("DOCKER_CONFIG", dir, 1) == 0 && setenv("ORLOP_CONFIG_DIR", dir, 1) == 0);
     ensure(unsetenv("ORLOP_CONTEXT") == 0 && unsetenv("ORLOP_TENANT") == 0);
-    (void) !fd_write_file(AT_FDCWD, "/proc/self/oom_score_adj",
-                          "0"); /* Build steps must not inherit protection from the OOM killer. */
+    (void) fd_write_file(AT_FDCWD, "/proc/self/oom_score_adj",
+                         "0"); /* Build steps must not inherit protection from the OOM killer. */
 }
 
 /* If the build fails, the child has already written its error to the socket. */
@@ -124,7 +124,7 @@ static int build(const json_t *options, const struct paths *paths, char *orlop, 
         r = write_build_file("compose.json", docker_build_compose_file(options, "context"), err);
     if (r == 0) r = write_build_file("config.json", docker_build_auth_config(options), err);
     if (r == 0) r = run_orlop_build(orlop, ret_succeeded, err);
-    (void) !fd_remove_tree(AT_FDCWD, dir); /* the next start removes leftovers */
+    (void) fd_remove_tree(AT_FDCWD, dir); /* the next start removes leftovers */
     return r;
 }
 

@@ -77,8 +77,8 @@ static void fini(struct call *c) {
     if (x->paused) {
         Orlop__AppLifeRequest q = docker_make_lifecycle_request(
             c, ORLOP__LIFE_VERB__LIFE_UNPAUSE, x->found->info->app, &x->found->info->name);
-        (void) !bus_request_pb(c->orlop->conn, ORLOP__METHOD__APP_LIFE, &q.base, &ignore_response,
-                               NULL, &s);
+        (void) bus_request_pb(c->orlop->conn, ORLOP__METHOD__APP_LIFE, &q.base, &ignore_response,
+                              NULL, &s);
     }
     json_decref(x->config);
     buf_fini(&x->out);
@@ -237,9 +237,8 @@ static void free_export_pass(struct reading *r) {
     mem_free(r);
 }
 
-static void on_export_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+static void on_export_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct reading *r = ctx;
-    (void) s;
     if (r->call) finish_export_pass(r->call, r, err);
     free_export_pass(r);
 }

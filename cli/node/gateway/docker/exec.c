@@ -288,17 +288,15 @@ static void on_tracked_exec_message(void *ctx, struct bus_stream *s, const uint8
     arena_fini(&a);
 }
 
-static void on_tracked_exec_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+static void on_tracked_exec_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct exec *e = ctx;
-    (void) s;
     e->follows->followed--;
     e->follows = NULL;
     if (e->call && !http_has_responded(e->call->http)) call_fail(e->call, err);
 }
 
 /* Discards output. call_request() would buffer it, using the memory budget that all calls share. */
-static void discard_untracked_exec_output(struct call *c, const uint8_t *body, size_t len) {
-    (void) c, (void) body, (void) len;
+static void discard_untracked_exec_output(struct call *, const uint8_t *, size_t) {
 }
 
 static void on_untracked_exec_closed(struct call *c, const struct err *err) {
@@ -530,8 +528,7 @@ Orlop__Client docker_claim_waiting_attach(struct orlop *o, const Orlop__TaskInfo
     return ORLOP__CLIENT__CLIENT_NONE;
 }
 
-static void resize_once_attached(struct call *c, const uint8_t *body, size_t len) {
-    (void) body, (void) len;
+static void resize_once_attached(struct call *c, const uint8_t *, size_t) {
     if (http_has_responded(c->http)) return;
     resize(c, c, ((struct console *) c->data)->found->info, c->name);
 }

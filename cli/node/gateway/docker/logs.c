@@ -205,10 +205,7 @@ static void check_exited(struct call *c) {
 
 /* --- the request ------------------------------------------------------------------------------- */
 
-static bool discard_input(void *ctx, const char *data, size_t n) {
-    (void) ctx;
-    (void) data;
-    (void) n;
+static bool discard_input(void *, const char *, size_t) {
     return true;
 }
 

@@ -112,7 +112,7 @@ static void handle_response(struct ask *a, const struct err *err) {
     if (a->unsure) write_outcome_warn(&why);
     if (!why.code && unpack_response(a, &failure) == 0 && a->method == ORLOP__METHOD__IMAGE_INSPECT)
         /* Validate the image once here, because many handlers parse its config. */
-        (void) !docker_image_check_config_size(*a->ret, &why);
+        (void) docker_image_check_config_size(*a->ret, &why);
     if (a->why) *a->why = why;
     if ((why.code && a->why) || (why.code == -ENOENT && a->may_miss))
         *a->ret = NULL;
@@ -155,9 +155,8 @@ static int64_t retry_delay_ms(const struct ask *a) {
            (int64_t) (pauses < RETRY_DELAY_FACTOR_MAX ? pauses : RETRY_DELAY_FACTOR_MAX);
 }
 
-static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+static void on_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct ask *a = ctx;
-    (void) s;
     a->stream = NULL;
     if (!a->call) {
         free_request(a);
@@ -294,9 +293,8 @@ static void run_deferred_step(struct call *c) {
     http_rate_charge_cpu_timer(&work);
 }
 
-static void poll_waiting_calls(void *ctx) {
+static void poll_waiting_calls(void *) {
     struct list due;
-    (void) ctx;
     list_init(&due);
     list_move_all(&due, &waiting);
     while (!list_empty(&due)) {
@@ -337,10 +335,9 @@ static void on_scheduler_stream_message(void *ctx, struct bus_stream *s, const u
     }
 }
 
-static void on_feed_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+static void on_feed_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct feed *f = ctx;
     struct call *c = f->call;
-    (void) s;
     if (c) {
         c->feed = NULL;
         f->over(c, err);
@@ -349,9 +346,8 @@ static void on_feed_closed(void *ctx, struct bus_stream *s, const struct err *er
     mem_free(f);
 }
 
-static void on_feed_writable(void *ctx, struct bus_stream *s) {
+static void on_feed_writable(void *ctx, struct bus_stream *) {
     struct feed *f = ctx;
-    (void) s;
     if (f->call && f->call->writable) f->call->writable(f->call);
 }
 

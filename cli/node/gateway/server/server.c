@@ -51,10 +51,9 @@ void http__resume(struct http_request *r) {
     http__schedule_mhd_run(r->server);
 }
 
-static void on_hangup(uv_poll_t *p, int status, int events) {
+static void on_hangup(uv_poll_t *p, int, int) {
     struct http_server *s = p->data;
     struct epoll_event all[HANGUP_BATCH];
-    (void) status, (void) events;
     int n = epoll_wait(s->hangups, all, HANGUP_BATCH, 0);
     for (int i = 0; i < n; i++) {
         struct http_request *r = all[i].data.ptr;
@@ -79,10 +78,9 @@ void http__free_output(struct http_request *r) {
     buf_fini(&r->out);
 }
 
-static ssize_t read_response_body(void *cls, uint64_t at, char *to, size_t max) {
+static ssize_t read_response_body(void *cls, uint64_t, char *to, size_t max) {
     struct http_request *r = cls;
     size_t n = http_unsent_bytes(r);
-    (void) at;
     if (r->broken) return MHD_CONTENT_READER_END_WITH_ERROR;
     if (!n && r->ended) return MHD_CONTENT_READER_END_OF_STREAM;
     if (!n) {
@@ -262,10 +260,9 @@ struct wanted {
     struct strv *ret;
 };
 
-static enum MHD_Result collect_mhd_value(void *ctx, enum MHD_ValueKind kind, const char *name,
+static enum MHD_Result collect_mhd_value(void *ctx, enum MHD_ValueKind, const char *name,
                                          const char *value) {
     const struct wanted *w = ctx;
-    (void) kind;
     if (value && !w->name) ensure(strv_add(w->ret, name) == 0);
     if (value && (!w->name || str_eq(name, w->name))) ensure(strv_add(w->ret, value) == 0);
     return MHD_YES;
@@ -347,11 +344,10 @@ static bool deliver_body_chunk(struct http_request *r, const char *data, size_t 
 
 /* Called for the headers, for each chunk of the body, at its end, and after a resume. */
 static enum MHD_Result on_request(void *cls, struct MHD_Connection *c, const char *path,
-                                  const char *method, const char *version, const char *data,
-                                  size_t *size, void **own) {
+                                  const char *method, const char *, const char *data, size_t *size,
+                                  void **own) {
     struct http_server *s = cls;
     struct http_request *r = *own;
-    (void) version;
     if (!r || !r->uri) return MHD_NO;
     if (!r->method) {
         if (!(r->path = mem_strdup(path)) || !(r->method = mem_strdup(method))) return MHD_NO;
@@ -383,10 +379,9 @@ static enum MHD_Result on_request(void *cls, struct MHD_Connection *c, const cha
     return MHD_queue_response(c, r->status, r->response);
 }
 
-static void on_completed(void *cls, struct MHD_Connection *c, void **own,
+static void on_completed(void *, struct MHD_Connection *, void **own,
                          enum MHD_RequestTerminationCode why) {
     struct http_request *r = *own;
-    (void) cls, (void) c;
     if (!r) return;
     if (r->ends_authentication && why == MHD_REQUEST_TERMINATED_COMPLETED_OK)
         http_deauthenticate(r);
@@ -437,8 +432,7 @@ static void on_woken(uv_idle_t *h) {
     run_mhd_throttled(h->data);
 }
 
-static void on_traffic(uv_poll_t *p, int status, int events) {
-    (void) status, (void) events;
+static void on_traffic(uv_poll_t *p, int, int) {
     run_mhd_throttled(p->data);
 }
 

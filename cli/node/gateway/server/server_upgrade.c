@@ -94,11 +94,10 @@ void http_resume_input(struct http_request *r) {
     http__resume(r);
 }
 
-void http__on_upgraded(void *cls, struct MHD_Connection *c, void *own, const char *extra, size_t n,
+void http__on_upgraded(void *cls, struct MHD_Connection *, void *, const char *extra, size_t n,
                        MHD_socket fd, struct MHD_UpgradeResponseHandle *h) {
     struct http_request *r = cls;
     struct epoll_event e = {.events = EPOLLIN, .data.ptr = r};
-    (void) c, (void) own;
     r->plain = h;
     r->fd = fd;
     r->watched = EPOLLIN;

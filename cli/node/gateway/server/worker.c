@@ -90,16 +90,14 @@ int worker_confine(const char *api, struct err *err) {
 
 /* The worker cannot reconnect: a restarted scheduler creates a new socket, which is not in the
  * sandbox's root. */
-static void on_scheduler_disconnected(void *ctx, struct bus_conn *c, const struct err *why) {
+static void on_scheduler_disconnected(void *ctx, struct bus_conn *, const struct err *why) {
     struct worker *w = ctx;
-    (void) c;
     log_info("http.lost", "err=\"%s\" next=\"restart for the next client\"", why->text);
     w->lost = true;
 }
 
-static void on_dial_failed(void *ctx, struct bus_conn *c, const struct err *why) {
+static void on_dial_failed(void *ctx, struct bus_conn *, const struct err *why) {
     struct worker *w = ctx;
-    (void) c;
     w->err = *why;
 }
 

@@ -52,8 +52,7 @@ static int store_backups(struct state *s, const Orlop__BackupState *m, struct er
 }
 
 /* The volumes of a removed app stay marked as lost. */
-static int remove_app_from_pending_restore(struct state *s, const char *app, bool volumes) {
-    (void) volumes;
+static int remove_app_from_pending_restore(struct state *s, const char *app, bool) {
     if (!backups_is_restoring(s, app)) return 0;
     Orlop__BackupRecovery *m = s->backups->m->recovery;
     size_t kept = 0;
@@ -63,9 +62,8 @@ static int remove_app_from_pending_restore(struct state *s, const char *app, boo
     return 0;
 }
 
-static int apply_backups_entry(struct state *s, const Orlop__Entry *e, struct buf *response,
+static int apply_backups_entry(struct state *s, const Orlop__Entry *e, struct buf *,
                                struct err *why) {
-    (void) response;
     if (e->what_case != ORLOP__ENTRY__WHAT_BACKUP) return ENTRY_NOT_HANDLED;
     SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
     const Orlop__BackupChange *c = arena_unpack(&a, &orlop__backup_change__descriptor,
@@ -110,8 +108,7 @@ static int clamp_backup_times(struct state *s) {
 }
 
 /* A restored copy of a cluster must not expire the original's backups, or reuse their numbers. */
-static int pause_backups(struct state *s, struct replaced_state *old) {
-    (void) old;
+static int pause_backups(struct state *s, struct replaced_state *) {
     if (s->backups) s->backups->m->settings->paused = true;
     return 0;
 }

@@ -63,9 +63,8 @@ static int apply_verdict(struct state *s, const Orlop__EntryCanaryVerdict *e, st
     return r < 0 ? r : end_canary_stage(s, svc, e->promote, e->reason);
 }
 
-static int apply_canary_entry(struct state *s, const Orlop__Entry *e, struct buf *response,
+static int apply_canary_entry(struct state *s, const Orlop__Entry *e, struct buf *,
                               struct err *why) {
-    (void) response;
     if (e->what_case == ORLOP__ENTRY__WHAT_CANARY_DECIDE)
         return apply_decision(s, e->canary_decide, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_CANARY_VERDICT)
@@ -78,8 +77,7 @@ static int admit_canary_write(const struct state *s, Orlop__Entry__WhatCase what
     return what == ORLOP__ENTRY__WHAT_CANARY_DECIDE ? check_decision(s, request, why) : 0;
 }
 
-static void canary_entry_owner(const Orlop__Entry *e, const char **tenant, const char **app) {
-    (void) tenant;
+static void canary_entry_owner(const Orlop__Entry *e, const char **, const char **app) {
     if (e->what_case == ORLOP__ENTRY__WHAT_CANARY_DECIDE) *app = e->canary_decide->app;
 }
 

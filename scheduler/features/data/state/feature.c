@@ -124,9 +124,7 @@ static const Orlop__RemovedClone *find_removed_clone(const struct state *s,
     return map_get(&s->removed_clones, tenant_full(r->tenant, r->clone, key));
 }
 
-static int apply_data_entry(struct state *s, const Orlop__Entry *e, struct buf *response,
-                            struct err *why) {
-    (void) response;
+static int apply_data_entry(struct state *s, const Orlop__Entry *e, struct buf *, struct err *why) {
     if (e->what_case != ORLOP__ENTRY__WHAT_DATA_REMOVE) return ENTRY_NOT_HANDLED;
     const Orlop__RemovedClone *clone = find_removed_clone(s, e->data_remove);
     if (clone) removed_clones_forget(s, clone->app);
@@ -150,8 +148,7 @@ static int admit_data_write(const struct state *s, Orlop__Entry__WhatCase what, 
     return r < 0 || dropped.n ? r : select_entries_to_remove(s, request, &list, why);
 }
 
-static void data_entry_owner(const Orlop__Entry *e, const char **tenant, const char **app) {
-    (void) app;
+static void data_entry_owner(const Orlop__Entry *e, const char **tenant, const char **) {
     if (e->what_case == ORLOP__ENTRY__WHAT_DATA_REMOVE) *tenant = e->data_remove->tenant;
 }
 

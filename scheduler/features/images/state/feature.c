@@ -5,9 +5,8 @@
 #include "scheduler/state/state_feature.h"
 #include "tenant_tags.h"
 
-static int apply_images_entry(struct state *s, const Orlop__Entry *e, struct buf *response,
+static int apply_images_entry(struct state *s, const Orlop__Entry *e, struct buf *,
                               struct err *why) {
-    (void) response;
     if (e->what_case == ORLOP__ENTRY__WHAT_IMAGE_NAME)
         return images_store_name(s, e->image_name, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_TENANT_TAG)

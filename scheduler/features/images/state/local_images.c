@@ -50,7 +50,7 @@ static bool is_local_image(struct local_filter *f, const struct image_holder *h)
     if (pullable && str_eq(pullable, h->image)) return false;
     if (has_local_origin(f, h)) return true;
 
-    (void) !map_set(&f->pullable, h->digest, h->image); /* only a cache */
+    (void) map_set(&f->pullable, h->digest, h->image); /* only a cache */
     return false;
 }
 

@@ -8,9 +8,8 @@
 #include "routes.h"
 #include "scheduler/state/state_feature.h"
 
-static int apply_ingress_entry(struct state *s, const Orlop__Entry *e, struct buf *response,
+static int apply_ingress_entry(struct state *s, const Orlop__Entry *e, struct buf *,
                                struct err *why) {
-    (void) response;
     if (e->what_case == ORLOP__ENTRY__WHAT_ROUTE_SET) return apply__route_set(s, e->route_set, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_CERTIFICATE)
         return apply__certificate(s, e->certificate, why);

@@ -19,14 +19,12 @@ static int admit_jobs_write(const struct state *s, Orlop__Entry__WhatCase what, 
     return 0;
 }
 
-static void job_entry_owner(const Orlop__Entry *e, const char **tenant, const char **app) {
-    (void) tenant;
+static void job_entry_owner(const Orlop__Entry *e, const char **, const char **app) {
     if (e->what_case == ORLOP__ENTRY__WHAT_JOB_RUN) *app = e->job_run->app;
 }
 
 /* Runs that were due since the backup have probably happened. */
-static int restart_schedules(struct state *s, struct replaced_state *old) {
-    (void) old;
+static int restart_schedules(struct state *s, struct replaced_state *) {
     list_each (it, &s->services_changed) list_entry(it, struct service, changed)->job.last_s = 0;
     return 0;
 }

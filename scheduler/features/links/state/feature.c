@@ -29,17 +29,14 @@ static void resend_endpoints(struct state *s) {
         if (t->newer && t->holds) state__touch_service(s, t->service);
 }
 
-static int apply_links(struct state *s, const Orlop__Entry *e, struct buf *response,
-                       struct err *why) {
-    (void) response;
+static int apply_links(struct state *s, const Orlop__Entry *e, struct buf *, struct err *why) {
     if (e->what_case != ORLOP__ENTRY__WHAT_BLOCKED_LINKS) return ENTRY_NOT_HANDLED;
     int r = set_links(s, e->blocked_links, why);
     if (!r) resend_endpoints(s);
     return r;
 }
 
-static int save_links(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
-    (void) a;
+static int save_links(struct arena *, const struct state *s, Orlop__Snapshot *out) {
     out->blocked_links = s->links ? s->links->blocked : NULL;
     return 0;
 }
@@ -49,8 +46,7 @@ static int load_links(struct state *s, const Orlop__Snapshot *m, struct err *why
     return state_load_result(r, "the list of blocked links", why);
 }
 
-static int forget_restored_links(struct state *s, struct replaced_state *old) {
-    (void) old;
+static int forget_restored_links(struct state *s, struct replaced_state *) {
     free_links(s);
     return 0;
 }

@@ -10,9 +10,7 @@
 #include "scheduler/state/state_feature.h"
 #include "scheduler/state/swap_locks.h"
 
-static int apply_entry(struct state *s, const Orlop__Entry *e, struct buf *response,
-                       struct err *why) {
-    (void) response;
+static int apply_entry(struct state *s, const Orlop__Entry *e, struct buf *, struct err *why) {
     if (e->what_case == ORLOP__ENTRY__WHAT_PREVIEW_CONFIGURE)
         return previews_configure(s, e->preview_configure, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_PREVIEW_OPEN)
@@ -59,11 +57,10 @@ static int guard_write(const struct state *s, Orlop__Entry__WhatCase what, const
 }
 
 /* A deployment may have been admitted just before the row changed. Only the swap that copies the data can create the app. */
-static int check_revision(const struct state *s, const struct app *a, struct spec *p,
+static int check_revision(const struct state *s, const struct app *, struct spec *p,
                           bool at_admission, struct err *why) {
     char key[TENANT_FULL_MAX];
     const Orlop__Preview *m = state_preview(s, state_app_key(s, p->app, key));
-    (void) a;
     if (!m || at_admission || snaps_swap_holds(snaps_find_app_swap(s, m->app))) return 0;
     return preview_check_ready(m, why);
 }
@@ -75,8 +72,7 @@ static int on_app_removing(struct state *s, const char *app, bool volumes) {
 }
 
 /* Backups have none of their data. */
-static int end_restored_previews(struct state *s, struct replaced_state *old) {
-    (void) old;
+static int end_restored_previews(struct state *s, struct replaced_state *) {
     return previews_end(s, NULL);
 }
 

@@ -227,10 +227,9 @@ static int check_sharing(const struct origin *o, const Orlop__App *app, struct e
 }
 
 int preview_rewrite_app(const struct state *s, Orlop__App *app, const struct strv *only,
-                        struct arena *a, struct strv *warnings, struct err *why) {
+                        struct arena *a, struct strv *, struct err *why) {
     char key[TENANT_FULL_MAX];
     const Orlop__Preview *m = state_preview(s, state_app_key(s, app, key));
-    (void) warnings;
     if (!m) return 0;
     int e = preview_check_ready(m, why);
     if (e < 0) return e;

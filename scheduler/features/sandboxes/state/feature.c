@@ -193,9 +193,7 @@ static int change_template(struct state *s, const Orlop__SandboxChange *c, struc
     return r;
 }
 
-static int apply_change(struct state *s, const Orlop__Entry *e, struct buf *response,
-                        struct err *why) {
-    (void) response;
+static int apply_change(struct state *s, const Orlop__Entry *e, struct buf *, struct err *why) {
     if (e->what_case != ORLOP__ENTRY__WHAT_SANDBOX) return ENTRY_NOT_HANDLED;
     const Orlop__SandboxChange *c = e->sandbox;
     if (c->network) return apply__network_create(s, c->network, why);
@@ -268,8 +266,7 @@ static int abandon_start(struct state *s, Orlop__Sandbox *m) {
 }
 
 /* Deadlines may have been extended since the backup, so their owners get time to do it again. */
-static int adapt_to_restore(struct state *s, struct replaced_state *old) {
-    (void) old;
+static int adapt_to_restore(struct state *s, struct replaced_state *) {
     map_each (Orlop__Sandbox, m, &s->sandboxes) {
         if (m->phase == SANDBOX_RUNNING && m->deadline_unix_ms < s->now_ms + RESTORE_GRACE_MS)
             m->deadline_unix_ms = s->now_ms + RESTORE_GRACE_MS;
@@ -287,9 +284,8 @@ static void resend_sandbox_tasks(struct state *s) {
     }
 }
 
-static void sandbox_entry_owner(const Orlop__Entry *e, const char **tenant, const char **app) {
+static void sandbox_entry_owner(const Orlop__Entry *e, const char **tenant, const char **) {
     const Orlop__SandboxChange *c = e->what_case == ORLOP__ENTRY__WHAT_SANDBOX ? e->sandbox : NULL;
-    (void) app;
     if (c && c->sandbox) *tenant = c->sandbox->tenant;
     if (c && c->template_) *tenant = c->template_->tenant;
 }

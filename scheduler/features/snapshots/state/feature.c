@@ -7,9 +7,8 @@
 #include "scheduler/state/state_feature.h"
 #include "snaps.h"
 
-static int apply_snapshots_entry(struct state *s, const Orlop__Entry *e, struct buf *response,
+static int apply_snapshots_entry(struct state *s, const Orlop__Entry *e, struct buf *,
                                  struct err *why) {
-    (void) response;
     if (e->what_case == ORLOP__ENTRY__WHAT_SNAP_ADD) return apply__snap_add(s, e->snap_add, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_SNAP_COPY) return apply__snap_copy(s, e->snap_copy, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_SNAP_REMOVE)
@@ -97,8 +96,7 @@ static void visit_saved_manifests(const struct state *s,
 }
 
 /* Nodes no longer have the files of the swaps in a backup. */
-static int delete_restored_swaps(struct state *s, struct replaced_state *old) {
-    (void) old;
+static int delete_restored_swaps(struct state *s, struct replaced_state *) {
     delete_swaps(s, NULL);
     return 0;
 }

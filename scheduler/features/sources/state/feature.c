@@ -135,9 +135,7 @@ static int record_progress(struct state *s, const Orlop__SourceProgress *e, stru
     return sources_put(s, &m, why);
 }
 
-static int apply_entry(struct state *s, const Orlop__Entry *e, struct buf *response,
-                       struct err *why) {
-    (void) response;
+static int apply_entry(struct state *s, const Orlop__Entry *e, struct buf *, struct err *why) {
     if (e->what_case == ORLOP__ENTRY__WHAT_SOURCE_ADD) return add_source(s, e->source_add, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_SOURCE_CHANGE)
         return change_source(s, e->source_change, why);
@@ -162,10 +160,9 @@ static int admit_write(const struct state *s, Orlop__Entry__WhatCase what, const
 }
 
 /* Otherwise the next push would undo `orlop down`. */
-static int pause_source_of_removed_app(struct state *s, const char *app, bool volumes) {
+static int pause_source_of_removed_app(struct state *s, const char *app, bool) {
     Orlop__StoredSource *m = map_get(&s->sources, app);
     static char none[] = "";
-    (void) volumes;
     if (!m) return 0;
     m->paused = true;
     m->handled = none;
@@ -179,8 +176,7 @@ static bool has_active_source(const struct app *a) {
 }
 
 /* The restored cluster may be a copy beside the original, or have data that the newest commit would migrate again. */
-static int pause_all(struct state *s, struct replaced_state *old) {
-    (void) old;
+static int pause_all(struct state *s, struct replaced_state *) {
     map_each (Orlop__StoredSource, m, &s->sources) {
         m->paused = true;
         m->changed_idx = s->applied_idx;

@@ -86,10 +86,8 @@ static int put_settings(struct state *s, const Orlop__SsoSettings *m, struct err
     return 0;
 }
 
-static int apply_entry(struct state *s, const Orlop__Entry *e, struct buf *response,
-                       struct err *why) {
+static int apply_entry(struct state *s, const Orlop__Entry *e, struct buf *, struct err *why) {
     struct planned_change c;
-    (void) response;
     if (e->what_case == ORLOP__ENTRY__WHAT_SIGN_IN_EXPIRY)
         return identities_end_sign_ins(s, s->now_ms);
     if (e->what_case != ORLOP__ENTRY__WHAT_SSO_CHANGE) return ENTRY_NOT_HANDLED;
@@ -106,13 +104,11 @@ static int admit_write(const struct state *s, Orlop__Entry__WhatCase what, const
 }
 
 /* The rules are now those of the backup. */
-static int end_all_sign_ins(struct state *s, struct replaced_state *old) {
-    (void) old;
+static int end_all_sign_ins(struct state *s, struct replaced_state *) {
     return identities_end_sign_ins(s, INT64_MAX);
 }
 
-static int save(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
-    (void) a;
+static int save(struct arena *, const struct state *s, Orlop__Snapshot *out) {
     out->sso = s->sso;
     return 0;
 }

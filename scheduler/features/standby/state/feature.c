@@ -45,9 +45,8 @@ static int apply_record(struct state *s, const Orlop__EntryStandby *e, struct er
     return r < 0 || e->remove ? r : snaps__set_standby(s, &next);
 }
 
-static int apply_standby_entry(struct state *s, const Orlop__Entry *e, struct buf *response,
+static int apply_standby_entry(struct state *s, const Orlop__Entry *e, struct buf *,
                                struct err *why) {
-    (void) response;
     return e->what_case == ORLOP__ENTRY__WHAT_STANDBY ? apply_record(s, e->standby, why)
                                                       : ENTRY_NOT_HANDLED;
 }
@@ -273,10 +272,9 @@ static int list_copies_lost_by_restore(const struct state *s, const struct state
 }
 
 /* Nodes have overwritten the copies that a backup names. */
-static int drop_restored_standbys(struct state *s, struct replaced_state *old) {
+static int drop_restored_standbys(struct state *s, struct replaced_state *) {
     const Orlop__Standby *m;
     int r = 0;
-    (void) old;
     for (size_t i = 0; !r && (m = snaps_next_standby(s, &i));) r = snaps__delete_standby(s, m);
     return r;
 }
@@ -285,7 +283,7 @@ static void drop_tenant_standbys(struct state *s, const char *tenant) {
     const Orlop__Standby *m;
     for (size_t i = 0; (m = snaps_next_standby(s, &i));)
         if (str_eq(tenant_of(m->app).name, tenant))
-            (void) !snaps__delete_standby(s, m); /* a failure only delays garbage collection */
+            (void) snaps__delete_standby(s, m); /* a failure only delays garbage collection */
 }
 
 const struct state_feature standby_state = {

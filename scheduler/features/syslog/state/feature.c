@@ -41,9 +41,7 @@ static int replace_server(struct state *s, const Orlop__SyslogServer *m, struct 
     return 0;
 }
 
-static int apply_entry(struct state *s, const Orlop__Entry *e, struct buf *response,
-                       struct err *why) {
-    (void) response;
+static int apply_entry(struct state *s, const Orlop__Entry *e, struct buf *, struct err *why) {
     if (e->what_case != ORLOP__ENTRY__WHAT_SYSLOG_SET) return ENTRY_NOT_HANDLED;
     /* A correction keeps the start time, so that the lines which could not be sent go to the new server. */
     const int64_t since_ms = s->syslog ? s->syslog->since_unix_ms : s->now_ms;
@@ -61,8 +59,7 @@ static int admit_write(const struct state *s, Orlop__Entry__WhatCase what, const
     return check_request(r, why);
 }
 
-static int save(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
-    (void) a;
+static int save(struct arena *, const struct state *s, Orlop__Snapshot *out) {
     out->syslog = s->syslog;
     return 0;
 }

@@ -9,9 +9,8 @@
 #include "untrusted.h"
 #include "userns.h"
 
-static int apply_tenants_entry(struct state *s, const Orlop__Entry *e, struct buf *response,
+static int apply_tenants_entry(struct state *s, const Orlop__Entry *e, struct buf *,
                                struct err *why) {
-    (void) response;
     if (e->what_case == ORLOP__ENTRY__WHAT_TENANT_SET) {
         STATE_FEATURES_NOTIFY(tenant_changing, s);
         return apply__tenant_set(s, e->tenant_set, why);

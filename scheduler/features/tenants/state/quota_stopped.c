@@ -84,10 +84,8 @@ uint64_t quota_stopped_count_replicas(const struct quota_stopped *q, const Orlop
 }
 
 /* A rollback leaves stopped replicas alone. Other requests count even without `start`, as restores use them. */
-bool quota_deployment_starts_replica(const void *request, const struct service *svc,
-                                     uint32_t slot) {
+bool quota_deployment_starts_replica(const void *request, const struct service *svc, uint32_t) {
     const Orlop__AppApplyRequest *r = request;
-    (void) slot;
     if (r->skip_canary && !r->start) return false;
     for (size_t i = 0; i < r->n_only; i++)
         if (str_eq(r->only[i], svc->name)) return true;
@@ -96,7 +94,6 @@ bool quota_deployment_starts_replica(const void *request, const struct service *
     return false;
 }
 
-bool quota_swap_starts_replica(const void *swap, const struct service *svc, uint32_t slot) {
-    (void) slot;
+bool quota_swap_starts_replica(const void *swap, const struct service *svc, uint32_t) {
     return snaps_swap_includes_service(swap, svc->name);
 }

@@ -78,9 +78,7 @@ static int apply_node_usage_report(struct state *s, const Orlop__UsageChange *c,
     return r;
 }
 
-static int apply_usage(struct state *s, const Orlop__Entry *e, struct buf *response,
-                       struct err *why) {
-    (void) response;
+static int apply_usage(struct state *s, const Orlop__Entry *e, struct buf *, struct err *why) {
     if (e->what_case != ORLOP__ENTRY__WHAT_USAGE) return ENTRY_NOT_HANDLED;
     const Orlop__UsageChange *c = e->usage;
     int r = c->cursor && c->report ? apply_node_usage_report(s, c, why) : 0;

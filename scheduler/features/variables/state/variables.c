@@ -201,9 +201,7 @@ void variables_remove_all(struct state *s, const char *app) {
     free_row(map_del(&s->variables, app));
 }
 
-static int apply_entry(struct state *s, const Orlop__Entry *e, struct buf *response,
-                       struct err *why) {
-    (void) response;
+static int apply_entry(struct state *s, const Orlop__Entry *e, struct buf *, struct err *why) {
     if (e->what_case != ORLOP__ENTRY__WHAT_VARIABLE_CHANGE) return ENTRY_NOT_HANDLED;
     if (str_ends(e->variable_change->app, PREVIEW_ALL_SUFFIX))
         return ENTRY_NOT_HANDLED; /* features/previews repeats it for each preview */
@@ -221,8 +219,7 @@ static int admit_write(const struct state *s, Orlop__Entry__WhatCase what, const
     return r;
 }
 
-static void entry_owner(const Orlop__Entry *e, const char **tenant, const char **app) {
-    (void) tenant;
+static void entry_owner(const Orlop__Entry *e, const char **, const char **app) {
     if (e->what_case == ORLOP__ENTRY__WHAT_VARIABLE_CHANGE) *app = e->variable_change->app;
 }
 

@@ -3,9 +3,8 @@
 #include "scheduler/state/state_feature.h"
 #include "webhooks.h"
 
-static int apply_webhooks_entry(struct state *s, const Orlop__Entry *e, struct buf *response,
+static int apply_webhooks_entry(struct state *s, const Orlop__Entry *e, struct buf *,
                                 struct err *why) {
-    (void) response;
     if (e->what_case == ORLOP__ENTRY__WHAT_WEBHOOK_ADD)
         return apply__webhook_add(s, e->webhook_add, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_WEBHOOK_REMOVE)

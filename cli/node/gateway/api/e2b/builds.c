@@ -26,10 +26,9 @@ static void respond_created(struct call *c) {
                            e2b_texts_json(m->tags, m->n_tags)));
 }
 
-int builds_create(struct call *c, struct control *x, struct err *err) {
+int builds_create(struct call *c, struct control *, struct err *err) {
     Orlop__SandboxTemplateRequest q = ORLOP__SANDBOX_TEMPLATE_REQUEST__INIT;
     uint64_t cpus = 0, memory_mib = 0, free_mib = 0;
-    (void) x;
     if (e2b_reject_unknown_members(c->body, "name alias tags cpuCount memoryMB minFreeDiskMb",
                                    err) < 0 ||
         e2b_read_text(&c->arena, c->body, "alias", &q.name, err) < 0 ||
@@ -73,8 +72,7 @@ bool e2b_is_archive_upload(const struct http_request *r) {
 }
 
 /* Without that, the connection would be closed in the middle of a long upload. */
-static void on_ticket_accepted(struct call *c, const uint8_t *body, size_t len) {
-    (void) body, (void) len;
+static void on_ticket_accepted(struct call *c, const uint8_t *, size_t) {
     if (http_mark_authenticated(c->http, E2B_GROUP_PREFIX "//uploads", UPLOADS_MAX)) return;
     call_cancel_scheduler_stream(c);
     e2b_respond_error(c, 429, "too many uploads at once");
@@ -149,8 +147,7 @@ static void start_build(struct call *c) {
     call_then(c, respond_started);
 }
 
-static void ignore_progress(struct call *c, const uint8_t *body, size_t len) {
-    (void) c, (void) body, (void) len;
+static void ignore_progress(struct call *, const uint8_t *, size_t) {
 }
 
 static void on_pulled(struct call *c, const struct err *err) {

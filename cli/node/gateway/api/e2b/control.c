@@ -108,9 +108,8 @@ static Orlop__RequestId *request_id_of_key(struct call *c, const char *key) {
     return &c->request_id;
 }
 
-static int create_sandbox(struct call *c, struct control *x, struct err *err) {
+static int create_sandbox(struct call *c, struct control *, struct err *err) {
     Orlop__SandboxCreateRequest q = ORLOP__SANDBOX_CREATE_REQUEST__INIT;
-    (void) x;
     if (e2b_parse_create_request(&c->arena, c->body, &q, err) < 0) return -EINVAL;
     const char *key = http_header(c->http, "Idempotency-Key");
     q.request = str_empty(key) ? call_next_request_id(c) : request_id_of_key(c, key);
@@ -241,9 +240,9 @@ static int create_snapshot(struct call *c, struct control *x, struct err *err) {
     return 0;
 }
 
-static int list_snapshots(struct call *c, struct control *x, struct err *err) {
+static int list_snapshots(struct call *c, struct control *, struct err *err) {
     static const Orlop__SandboxTemplateRequest all = ORLOP__SANDBOX_TEMPLATE_REQUEST__INIT;
-    (void) x, (void) err;
+    (void) err;
     control_call_then(c, ORLOP__SANDBOX_METHOD__SANDBOX_TEMPLATE_LIST, &all.base,
                       respond_snapshots);
     return 0;
@@ -394,11 +393,9 @@ static int dispatch_control(struct call *c, struct control *x, struct err *err) 
     return handler(c, x, err);
 }
 
-void e2b_handle_control_request(struct call *c, const struct api_call *what,
-                                ProtobufCMessage *request) {
+void e2b_handle_control_request(struct call *c, const struct api_call *, ProtobufCMessage *) {
     struct control *x = c->data = need(arena_alloc(&c->arena, sizeof *x));
     struct err err = {0};
-    (void) what, (void) request;
     orlop__sandbox_request__init(&x->request);
     if (dispatch_control(c, x, &err) < 0) call_fail(c, &err);
 }

@@ -175,8 +175,7 @@ void e2b_list_sandboxes(struct call *c, const Orlop__SandboxInfoList *all, const
 
 /* --- snapshots --- */
 
-static json_t *describe_snapshot(const struct page *p, const void *row) {
-    (void) p;
+static json_t *describe_snapshot(const struct page *, const void *row) {
     return e2b_snapshot_json(row);
 }
 

@@ -52,8 +52,8 @@ static void respond_templates(struct call *c) {
     call_respond(c, 200, list);
 }
 
-int templates_list(struct call *c, struct control *x, struct err *err) {
-    (void) x, (void) err;
+int templates_list(struct call *c, struct control *, struct err *err) {
+    (void) err;
     return list_all_then(c, respond_templates);
 }
 
@@ -72,8 +72,8 @@ static void respond_alias(struct call *c) {
     e2b_respond_error(c, 404, "no such template");
 }
 
-int templates_find_alias(struct call *c, struct control *x, struct err *err) {
-    (void) x, (void) err;
+int templates_find_alias(struct call *c, struct control *, struct err *err) {
+    (void) err;
     return list_all_then(c, respond_alias);
 }
 
@@ -108,8 +108,8 @@ static void respond_tags(struct call *c) {
         e2b_respond_error(c, 404, "no such template");
 }
 
-int templates_list_tags(struct call *c, struct control *x, struct err *err) {
-    (void) x, (void) err;
+int templates_list_tags(struct call *c, struct control *, struct err *err) {
+    (void) err;
     return list_all_then(c, respond_tags);
 }
 
@@ -132,12 +132,10 @@ static int change_tags(struct call *c, bool remove, struct err *err) {
     return 0;
 }
 
-int templates_assign_tags(struct call *c, struct control *x, struct err *err) {
-    (void) x;
+int templates_assign_tags(struct call *c, struct control *, struct err *err) {
     return change_tags(c, false, err);
 }
 
-int templates_remove_tags(struct call *c, struct control *x, struct err *err) {
-    (void) x;
+int templates_remove_tags(struct call *c, struct control *, struct err *err) {
     return change_tags(c, true, err);
 }
