@@ -52,7 +52,7 @@ echo "one path"
 write two
 expect_code 0 o restore db --from one --no-snapshot --no-binds --yes --path /data/a/ --dry-run
 expect_match "the plan" "a in volume shop_db on node m1" "$out"
-expect_code 1 o restore db --from one --no-snapshot --no-binds --yes --path /data/none
+expect_code 5 o restore db --from one --no-snapshot --no-binds --yes --path /data/none
 expect_match "a missing path" 'does not have "none"' "$out"
 for path in data /data/../etc /etc/passwd /files/word; do
     ! o restore db --from one --no-snapshot --no-binds --yes --path $path 2>/dev/null || fail "$path was restored"

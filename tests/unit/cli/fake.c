@@ -9,6 +9,7 @@
 
 #include "api.pb-c.h"
 #include "bus.pb-c.h"
+#include "problems.pb-c.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/bus/bus.h"
@@ -546,6 +547,7 @@ void fake_be_loud(struct fake *f) {
 static void answer(struct fake *f, struct bus_stream *s, uint32_t method, const uint8_t *body,
                    size_t len) {
     Orlop__WriteAnswer written = ORLOP__WRITE_ANSWER__INIT;
+    const Orlop__ClusterStatus healthy = ORLOP__CLUSTER_STATUS__INIT;
     if (f->loud && answer_loudly(f, s, method, body, len)) return;
     switch (method) {
     case ORLOP__METHOD__VERSION:
@@ -553,6 +555,9 @@ static void answer(struct fake *f, struct bus_stream *s, uint32_t method, const 
         break;
     case ORLOP__METHOD__NODE_LIST:
         nodes(s);
+        break;
+    case ORLOP__PROBLEMS_METHOD__CLUSTER_STATUS:
+        bus_respond_pb(s, &healthy.base);
         break;
     case ORLOP__METHOD__TENANT_SET:
         set_tenant(f, s, body, len);

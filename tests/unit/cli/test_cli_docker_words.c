@@ -196,7 +196,7 @@ static void test_a_networks_addresses_have_their_length(void **state) {
     Orlop__NetworkContainer c = ORLOP__NETWORK_CONTAINER__INIT, *all[] = {&c};
     (void) state;
     (void) build(&w);
-    c.task = "1", c.name = "shop-web-1", c.address = "10.80.3.254";
+    c.container = "1", c.name = "shop-web-1", c.address = "10.80.3.254";
     w.net.containers = all, w.net.n_containers = 1;
     json_t *j = docker_network(&w.net);
     expect(j, "Containers 1 IPv4Address", "\"10.80.3.254/22\"");
