@@ -51,7 +51,7 @@ static int apply_entry(struct state *s, const Orlop__Entry *e, struct buf *, str
     return r;
 }
 
-static int admit_write(const struct state *s, Orlop__Entry__WhatCase what, const void *request,
+static int admit_write(const struct state *, Orlop__Entry__WhatCase what, const void *request,
                        struct err *why) {
     const Orlop__SyslogSetRequest *r = request;
     if (what != ORLOP__ENTRY__WHAT_SYSLOG_SET) return 0;
