@@ -79,12 +79,6 @@ case_paused_sandbox() {
     expect_code 0 o sandbox resume "$(<sandbox)"
     expect_output 0 '^paused$' o sandbox exec -T "$(<sandbox)" /tiny cat /word
 }
-case_template() {
-    local id
-    id=$(o sandbox create base) || fail "no sandbox from the template"
-    expect_output 0 '^root:' o sandbox exec -T "$id" /tiny cat /etc/passwd
-    expect_code 0 o sandbox rm "$id"
-}
 if since 0.6.0; then
     case_template_from_recipe() {
         local id
@@ -121,6 +115,13 @@ if since 0.6.0; then
     case_sign_in() {
         expect_output 0 '^groups +acme +developer +shop' o sso ls
         expect_output 1 "Client ID: +orlop" o sso show
+    }
+else
+    case_template() {
+        local id
+        id=$(o sandbox create base) || fail "no sandbox from the template"
+        expect_output 0 '^root:' o sandbox exec -T "$id" /tiny cat /etc/passwd
+        expect_code 0 o sandbox rm "$id"
     }
 fi
 case_backup() {
