@@ -15,8 +15,6 @@ static uint32_t first_version_of(const Orlop__Entry *e) {
     case ORLOP__ENTRY__WHAT_NETWORK_GROW:
     case ORLOP__ENTRY__WHAT_NODE_PLACEMENT:
     case ORLOP__ENTRY__WHAT_ROUTE_SET:
-    case ORLOP__ENTRY__WHAT_SNAP_ADD:
-    case ORLOP__ENTRY__WHAT_SWAP_BEGIN:
     case ORLOP__ENTRY__WHAT_TASK_CLAIM:
     case ORLOP__ENTRY__WHAT_WEBHOOK_ADD:
         return 7;

@@ -58,7 +58,7 @@ enum {
     RULES_SHARES_HOLD = 7, /* apply checks tenants' shares again, for concurrent changes */
     RULES_SITES_COME_LAST = 7, /* subnets that overlap a node's IP routes are allocated last */
     RULES_SMALL_LOGS = 7, /* each log file counts as at least 1 MiB */
-    RULES_SNAPSHOTS = 7, /* scheduled snapshots are accepted */
+    RULES_SNAPSHOTS = 7, /* snapshots are accepted */
     RULES_STARTS_ARE_PAST = 7, /* a start time is never later than its report */
     RULES_STOP_IS_NO_TRY = 7, /* a requested stop is not a failed attempt */
     RULES_STOP_SIGNAL = 7, /* `stop` can choose the signal */

@@ -30,8 +30,7 @@ bool cluster_has_lost_quorum(const struct cluster *) {
     return false;
 }
 
-bool cluster_leader_checks_callers(const struct cluster *) {
-    return false;
+void cluster_update_replication(struct cluster *) {
 }
 
 void cluster_list_schedulers(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *) {

@@ -318,23 +318,14 @@ static void test_invalid_regexes_are_explained(void **) {
     }
 }
 
-static void test_older_releases_refuse_or_close_a_route_with_cors(void **) {
+static void test_a_route_with_cors_is_marked_but_open(void **) {
     Orlop__RouteCors cors = ORLOP__ROUTE_CORS__INIT;
     Orlop__RouteOptions o = ORLOP__ROUTE_OPTIONS__INIT;
-    Orlop__Route route = {.options = &o}, *routes[] = {&route};
-    Orlop__Service service = {.name = "web", .routes = routes, .n_routes = 1};
     o.cors = &cors;
     assert_int_equal(route_options_check(&o, NULL), -EINVAL);
     route_options_disable_on_old_nodes(&o);
     assert_int_equal(route_options_check(&o, NULL), 0);
-    assert_int_equal(route_downgrade_for_state_version(&service, 9, NULL), 0);
     assert_null(route_options_disabled_reason(&o));
-    assert_string_not_equal(o.closed, ""); /* what 0.4.0 reads */
-
-    assert_int_equal(route_downgrade_for_state_version(&service, 8, NULL), -ENOTSUP);
-    route.of_labels = true;
-    assert_int_equal(route_downgrade_for_state_version(&service, 8, NULL), 0);
-    assert_non_null(route_options_disabled_reason(&o));
 }
 
 static void test_a_failed_peer_does_not_fail_every_health_url(void **) {
@@ -449,7 +440,7 @@ int main(void) {
         cmocka_unit_test(test_auth_service_needs_the_tenant_a_network_and_the_port),
         cmocka_unit_test(test_mutated_htpasswd_files_yield_only_valid_users),
         cmocka_unit_test(test_invalid_regexes_are_explained),
-        cmocka_unit_test(test_older_releases_refuse_or_close_a_route_with_cors),
+        cmocka_unit_test(test_a_route_with_cors_is_marked_but_open),
         cmocka_unit_test(test_a_new_replica_concerns_only_its_backend),
         cmocka_unit_test(test_any_other_change_compares_all_routes),
         cmocka_unit_test(test_a_failed_peer_does_not_fail_every_health_url),

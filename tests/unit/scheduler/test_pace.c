@@ -112,9 +112,6 @@ bool cluster_lacks_quorum(const struct store_view *v) {
 struct bus_conn *peers_request_conn(const struct cluster *, uint64_t) {
     return &leader;
 }
-bool peers_checks_callers(const struct cluster *c, uint64_t id) {
-    return c && id;
-}
 bool join_has_valid_cluster_token(struct sched *s, const uint8_t *body, size_t len) {
     return s && body && len;
 }

@@ -207,10 +207,14 @@ static void test_0_5_0(void **) {
     replay(&(struct release){"0.5.0", 983, 188, "", true});
 }
 
+static void test_0_6_0(void **) {
+    replay(&(struct release){"0.6.0", 0, 0, "", true});
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_0_1_0), cmocka_unit_test(test_0_2_0), cmocka_unit_test(test_0_3_0),
-        cmocka_unit_test(test_0_4_0), cmocka_unit_test(test_0_5_0),
+        cmocka_unit_test(test_0_4_0), cmocka_unit_test(test_0_5_0), cmocka_unit_test(test_0_6_0),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -63,10 +63,12 @@ static int check_state_bytes(const struct snaps_uses *u, const char *app, size_t
         "the limit for snapshot metadata is reached: delete snapshots with `orlop snapshot rm`");
 }
 
-static int find_tenant(const struct state *s, const char *app, const Orlop__Tenant **ret,
-                       struct err *why) {
+static int check_version_and_find_tenant(const struct state *s, const char *app,
+                                         const Orlop__Tenant **ret, struct err *why) {
     const struct tenant_id owner = tenant_of(app);
     *ret = owner.set ? state_tenant(s, owner.name) : NULL;
+    if (s->rules < RULES_SNAPSHOTS)
+        return err_say(why, -ENOTSUP, "the cluster's state version did not support snapshots");
     return *ret || !owner.set ? 0 : err_say(why, -ENOENT, "there is no tenant %s", owner.name);
 }
 
@@ -83,7 +85,7 @@ static uint64_t standby_bytes(const struct state *s, const char *app, const Orlo
 
 uint64_t snaps_quota_standby_bytes_left(const struct state *s, const Orlop__Standby *m) {
     const Orlop__Tenant *tenant;
-    if (find_tenant(s, m->app, &tenant, NULL) < 0) return 0;
+    if (check_version_and_find_tenant(s, m->app, &tenant, NULL) < 0) return 0;
     if (!tenant || !tenant->disk_bytes) return UINT64_MAX;
     const uint64_t used =
         snaps_sum_limited_usage(s, m->app).own.file_bytes + standby_bytes(s, m->app, m);
@@ -99,7 +101,7 @@ int snaps_quota_check(const struct state *s, const Orlop__EntrySnapAdd *e, uint6
     const char *app = e->snap->app;
     const Orlop__Tenant *tenant;
     const Orlop__Snap *old;
-    int r = find_tenant(s, app, &tenant, why);
+    int r = check_version_and_find_tenant(s, app, &tenant, why);
     if (r < 0) return r;
     /* A capture can take hours, during which the tenant may be removed and its name reused. */
     if (tenant && !e->snap->imported && e->snap->moment_unix_ms < tenant->created_unix_ms)
@@ -192,7 +194,7 @@ static int check_undo_quota(const struct state *s, const Orlop__Tenant *t, const
 int snaps_quota_check_swap(const struct state *s, const Orlop__SwapBeginRequest *r,
                            struct err *why) {
     const Orlop__Tenant *tenant;
-    int e = find_tenant(s, r->swap->app, &tenant, why);
+    int e = check_version_and_find_tenant(s, r->swap->app, &tenant, why);
     if (!e && tenant && tenant->disk_bytes && !r->swap->verification && !r->swap->failover &&
         !snaps_quota_starts_sandbox(r))
         e = check_undo_quota(s, tenant, r->swap, why);
