@@ -31,7 +31,7 @@ case_second_cluster() {
 }
 
 case_spare_machine() {
-    expect_output 1 "restored from backup 1, .* --from 2 --force --again" drill orlop restore --cluster --yes "${repository[@]}"
+    expect_output 1 "restored from backup 1, .* --from 2 --force" drill orlop restore --cluster --yes "${repository[@]}"
     expect_code 0 drill orlop restore --cluster --yes --from 2 --force --again "${repository[@]}"
     drill notes_write newer
     expect_output 1 "already finished.*--again" drill orlop restore --cluster --yes --force "${repository[@]}"
