@@ -29,11 +29,11 @@ expect "one of two tags" "untagged first:latest" "$(on 1 orlop image rm first)"
 expect_output 1 'used by a container' on 1 orlop image rm second
 expect "a forced removal" "untagged second:latest" "$(on 1 orlop image rm --force second)"
 
-# While m4 cannot read the image's manifest, the leader does not know what m4 would delete.
+# The image stays protected while m4 cannot read its manifest.
 manifest=$(find "$test_dir/4/state" -type f -name "${id#sha256:}*" | head -n 1)
 expect_code 0 cp "$manifest" manifest
 echo damaged >"$manifest"
-expect_output 1 'cannot check whether the image is in use' on 1 orlop image rm "$id"
+expect_output 1 'used by a container' on 1 orlop image rm "$id"
 cat manifest >"$manifest"
 expect_code 0 on 1 orlop start
 expect_code 0 on 1 orlop exec -T box true
