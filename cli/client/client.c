@@ -515,7 +515,7 @@ int client_call_untyped(struct client *c, uint32_t method, const ProtobufCMessag
 }
 
 bool client_error_means_absent(int code) {
-    return code == -ENOENT || code == -EINVAL || code == -EPERM || code == -ENOSYS;
+    return code == -ENOENT || code == -EINVAL || code == -EPERM;
 }
 
 int client_lookup_untyped(struct client *c, uint32_t method, const ProtobufCMessage *request,

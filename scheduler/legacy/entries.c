@@ -12,7 +12,6 @@ static char empty[] = "";
 
 static uint32_t first_version_of(const Orlop__Entry *e) {
     switch ((int) e->what_case) {
-    case ORLOP__ENTRY__WHAT_NETWORK_GROW:
     case ORLOP__ENTRY__WHAT_NODE_PLACEMENT:
     case ORLOP__ENTRY__WHAT_ROUTE_SET:
     case ORLOP__ENTRY__WHAT_TASK_CLAIM:

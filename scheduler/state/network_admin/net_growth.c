@@ -30,8 +30,8 @@ static int check_no_vm_blocks_growth(const struct state *s, const struct network
 int net_may_grow(const struct state *s, const struct network *n, uint32_t prefix_len,
                  struct err *why) {
     const Orlop__Network *def = n->retired ? NULL : net_definition(n);
-    if (!def || *def->subnet || *n->tenant || prefix_len >= n->prefix_len ||
-        prefix_len < NET_LARGEST_PREFIX)
+    if (s->rules < RULES_NETWORKS_GROW || !def || *def->subnet || *n->tenant ||
+        prefix_len >= n->prefix_len || prefix_len < NET_LARGEST_PREFIX)
         return err_say(why, -ENOTSUP, "network %s cannot grow to /%u", n->name, prefix_len);
     int r = net_check_around(s, n, prefix_len, why);
     if (!r) r = compat_check_network_growth(s, why);

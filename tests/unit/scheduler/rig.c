@@ -12,6 +12,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/model/endpoints.h"
 #include "proto/model/upgrade.h"
 
 /* --- the loop -------------------------------------------------------------------------------- */
@@ -160,6 +161,19 @@ static void take_task(struct rig *r, const Orlop__TaskSpec *spec) {
     t->address = spec->n_addresses ? spec->addresses[0]->address : 0;
 }
 
+/* Returns S with the endpoints that its changes lead to. */
+static const Orlop__ViewService *take_service(struct rig *r, const Orlop__ViewService *s) {
+    char id[24];
+    snprintf(id, sizeof id, "%llu", (unsigned long long) s->id);
+    if (!r->view_arena.budget) arena_init(&r->view_arena, SIZE_MAX / 2);
+    const Orlop__ViewService *copy = arena_copy(&r->view_arena, &s->base);
+    Orlop__ViewService *whole = arena_alloc(&r->view_arena, sizeof *whole);
+    ensure(copy && whole &&
+           endpoints_apply_changes(map_get(&r->views, id), copy, &r->view_arena, whole) == 0);
+    ensure(map_set(&r->views, id, whole) == 0);
+    return whole;
+}
+
 static void take_wanted(struct rig *r, const Orlop__Wanted *w) {
     void *value;
     if (w->full)
@@ -176,9 +190,9 @@ static void take_wanted(struct rig *r, const Orlop__Wanted *w) {
     for (size_t i = 0; i < w->n_tasks; i++) take_task(r, w->tasks[i]);
     for (size_t i = 0; i < w->n_tasks_gone; i++) mem_free(map_del(&r->tasks, w->tasks_gone[i]));
     for (size_t i = 0; i < w->n_services; i++) {
+        const Orlop__ViewService *s = take_service(r, w->services[i]);
         uintptr_t serving = 1;
-        for (size_t k = 0; k < w->services[i]->n_endpoints; k++)
-            serving += w->services[i]->endpoints[k]->serving ? 1 : 0;
+        for (size_t k = 0; k < s->n_endpoints; k++) serving += s->endpoints[k]->serving ? 1 : 0;
         ensure(map_set(&r->services, w->services[i]->service, (void *) serving) == 0);
     }
     for (size_t i = 0; i < w->n_volumes_gone; i++)
@@ -407,6 +421,8 @@ void rig_stop(struct rig *r) {
     for (size_t i = 0; map_next(&r->tasks, &i, NULL, &value);) mem_free(value);
     map_fini(&r->tasks);
     map_fini(&r->services);
+    map_fini(&r->views);
+    arena_fini(&r->view_arena);
     map_fini(&r->volumes_gone);
     ensure(fd_remove_tree(AT_FDCWD, r->dir) == 0);
 }

@@ -47,7 +47,9 @@ struct rig {
     Orlop__TaskStatus *ends; /* not NULL: so its tasks end that should run */
     unsigned fulls, deltas, commits;
     uint64_t answered_idx;
-    struct map tasks;        /* id -> struct fake_task */
+    struct map tasks; /* id -> struct fake_task */
+    struct map views; /* service ID -> Orlop__ViewService with all its endpoints */
+    struct arena view_arena;
     struct map services;     /* name -> (void *) number of serving endpoints + 1 */
     uintptr_t web_when_full; /* of service web, as the newest full set had it */
     struct map volumes_gone;

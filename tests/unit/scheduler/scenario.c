@@ -408,7 +408,7 @@ static void do_rest(struct scenario *sc) {
 /* --- planning -------------------------------------------------------------------------------- */
 
 /* Continues from a state that an older release has stored. */
-static void do_load(struct scenario *sc, const char *name) {
+static void do_stored(struct scenario *sc, const char *name) {
     auto_free char *path = mem_printf(SCENARIO_DIR "/stored/%s.snapshot", name), *data = NULL;
     size_t len;
     ensure(path && fd_read_file(AT_FDCWD, path, 1 << 20, &data, &len) == 0);
@@ -617,8 +617,8 @@ static void command(struct scenario *sc, char **w, size_t n) {
         do_ps(sc);
     else if (str_eq(c, "volumes"))
         do_volumes(sc);
-    else if (str_eq(c, "load"))
-        do_load(sc, w[1]);
+    else if (str_eq(c, "stored"))
+        do_stored(sc, w[1]);
     else if (str_eq(c, "upgrade"))
         do_upgrade(sc);
     else if (str_eq(c, "rules"))

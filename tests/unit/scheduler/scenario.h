@@ -49,7 +49,7 @@
  *   step APP [FAILURE]              nodes have done the phase of its swap, or have failed
  *   backup    restore               the state as it was at the last backup
  *   rules N                         the state version for the following entries. The planner knows only the newest
- *   load NAME       upgrade         continues from stored/NAME.snapshot; raises its state version
+ *   stored NAME     upgrade         continues from stored/NAME.snapshot; raises its state version
  *   upgrade                         the leader raises the state version
  *   secret NAME DATA    secret-rm NAME    snapshot-rm NAME    tenant-rm NAME
  *   asks                            from here on the leader admits each request first

@@ -102,6 +102,7 @@ static struct tracked_image *start(size_t n_up, size_t n_images) {
     f.sched.state.applied_idx = 1;
     for (size_t i = 0; i < NODES; i++) {
         orlop__inventory__init(&f.inventories[i]);
+        f.inventories[i].rules = STATE_VERSION_NEWEST;
         f.nodes[i] =
             (struct node){.name = names[i], .inventory = &f.inventories[i], .up = i < n_up};
         assert_int_equal(map_set(&f.sched.state.nodes, names[i], &f.nodes[i]), 0);

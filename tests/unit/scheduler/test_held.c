@@ -105,6 +105,7 @@ static int setup(void **) {
     list_init(&f.sched.waiting);
     list_init(&f.sched.held);
     state_init(&f.sched.state);
+    f.sched.state.rules = STATE_VERSION_NEWEST;
     return 0;
 }
 

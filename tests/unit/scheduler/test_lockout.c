@@ -10,6 +10,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "proto/identity/token.h"
+#include "proto/model/upgrade.h"
 #include "raft.pb-c.h"
 
 /* By who has no token: JOIN is looked at no further. */
@@ -120,6 +121,7 @@ static void test_who_is_sent_the_log_is_demoted_first(void **state) {
     struct err err;
     int r;
     hello.address = "127.0.0.1:1";
+    hello.state_version = STATE_VERSION_NEWEST;
     do /* until the first scheduler has its own row */
         r = members_ask(w, c, ORLOP__METHOD__MEMBER_HELLO, &hello.base, &orlop__empty__descriptor,
                         &answer, &err);

@@ -248,7 +248,6 @@ static void test_what_keeps_a_network_from_growing_is_told(void **state) {
     (void) state;
     make_cluster(&s, STATE_VERSION_NEWEST);
     want(&s, "a", 1, "");
-    expect_no_growth(&s, -EBUSY, "node n4 runs an older release");
     want(&s, "b", 1, "");
     want(&s, "a", 1022, "");
     settle(&s);

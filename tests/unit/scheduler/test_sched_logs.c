@@ -356,26 +356,6 @@ static void test_logs_of_a_node_that_is_away_are_said_to_be_missing(void **state
     arena_fini(&a);
 }
 
-/* The rig's agent reports no state version. */
-static void test_an_older_node_is_not_asked_to_search(void **state) {
-    struct rig *r = *state;
-    struct err err;
-    uint64_t revision = 0;
-    SCOPED_ARENA(a, 1 << 20);
-    rig_dial_agent(r);
-    shop_apply(r, "1", 0, &err, &revision);
-    assert_true(shop_wait(r, true, 2));
-
-    Orlop__LogsRequest l = ORLOP__LOGS_REQUEST__INIT;
-    l.app = "shop";
-    l.tail = -1;
-    l.grep = "text";
-    assert_null(rig_call(r, ORLOP__METHOD__LOGS, &l.base, &orlop__log_batch__descriptor, &a, &err));
-    assert_string_equal(err.text, "node n1 is too old to search logs; upgrade it: its logs of "
-                                  "shop-db-1, shop-web-1 are missing");
-    assert_int_equal(r->asked_logs, 0);
-}
-
 static bool both_ask_for_both(struct rig *r) {
     return r->asked_logs >= 4;
 }
@@ -416,7 +396,6 @@ int main(void) {
         T(test_a_tenant_goes_on_with_no_more_logs_than_it_may_name),
         T(test_logs_go_on_where_a_node_broke_off),
         T(test_logs_of_a_node_that_is_away_are_said_to_be_missing),
-        T(test_an_older_node_is_not_asked_to_search),
         T(test_a_tail_holds_for_a_node_that_comes_later),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -7,6 +7,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/model/upgrade.h"
 #include "two_nodes.h"
 
 #define SHARED_ADDRESS 0xc0000207u /* 192.0.2.7 */
@@ -196,6 +197,7 @@ static void test_a_demoted_machine_is_no_administrator_by_a_socket(void **state)
     wait_until_synced(w, &node);
     struct client *c = members_dial(&was);
     hello.address = "127.0.0.1:1";
+    hello.state_version = STATE_VERSION_NEWEST;
     assert_int_equal(members_ask(w, c, ORLOP__METHOD__MEMBER_HELLO, &hello.base,
                                  &orlop__empty__descriptor, &answer, &err),
                      0);
