@@ -32,10 +32,10 @@ jobs:
           commands() {
             case $GITHUB_EVENT_NAME:$GITHUB_REF_TYPE in
             schedule:* | workflow_dispatch:* | *:tag)
-              printf '%s\n' tests/run "tests/run --second release" "tests/run --third "{release,debian,vm}
+              printf '%s\n' "env ORLOP_PRESET=release tests/run"{," --second "{tests,sanitizers,lint}} "tests/run --third "{tests,debian,vm}
               sed -n 's|^\([a-z0-9]*\)/.*|tests/run --full \1|p' tests/full/list | sort -u
               ;;
-            *) printf '%s\n' tests/run "tests/run --changed "{release,sanitizers,tidy} ;;
+            *) printf '%s\n' tests/run "tests/run --changed "{tests,sanitizers,lint} ;;
             esac
           }
           echo "commands=$(commands | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
@@ -58,7 +58,7 @@ jobs:
       - run: apt-get update -qq && apt-get install -y -qq --no-install-recommends git ca-certificates bzip2
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # the upgrade tests build earlier releases
+          fetch-depth: 0 # the upgrade tests build the previous release
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: mamba-org/setup-micromamba@v3

@@ -15,8 +15,8 @@ orlop_check(test_leftovers)
 orlop_check(test_report)
 orlop_check(test_select)
 orlop_check(test_toolchain)
-orlop_check(lint)
-set_tests_properties(check/lint PROPERTIES TIMEOUT 3600) # on every script, ShellCheck takes a quarter of an hour beside the other tests
+orlop_check(test_unity)
+orlop_check(lint --without-shell) # ShellCheck is in the second tier
 orlop_check(workflows)
 orlop_check(test_lint)
 orlop_check(protobuf)

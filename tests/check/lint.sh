@@ -2,8 +2,11 @@
 # tests/check/lint.sh [FILE...]: ShellCheck, pyflakes, Biome and Luacheck on scripts, and mypy on the Python outside tests/.
 # By default it checks every script, except those that are older than their language's check (lint_exempt, mypy_exempt).
 # ShellCheck takes seconds for each script, so it reads only those that tests/check/changed selects.
+# --list-shell only prints those, and --without-shell checks only the other languages.
 # page.sh runs Biome on cli/dashboard and tests/page.
 set -u
+option=
+case ${1-} in --list-shell | --without-shell) option=$1 && shift ;; esac
 files=("$@") shell=() python=() typed=() javascript=() lua=() bad=0
 [ $# != 0 ] || mapfile -t files < <(
     find .ci agent cli deploy proto runtime scheduler tests -path deploy/images/out -prune -o -type f -print | grep -vxFf tests/check/lint_exempt
@@ -24,9 +27,15 @@ for file in "${files[@]}"; do
         ;;
     esac
 done
-if [ $# = 0 ]; then
+if [ "$option" = --without-shell ]; then
+    shell=()
+elif [ $# = 0 ]; then
     selected=$(printf '%s\n' "${shell[@]}" | tests/check/changed tests/check/{lint.sh,lint_exempt}) || exit
     mapfile -t shell < <(printf %s "$selected")
+fi
+if [ "$option" = --list-shell ]; then
+    for file in "${shell[@]}"; do echo "$file"; done
+    exit
 fi
 for file in "${python[@]}"; do [[ $file = tests/* ]] || grep -qxF "$file" tests/check/mypy_exempt || typed+=("$file"); done
 echo "${#shell[@]} shell, ${#python[@]} Python (${#typed[@]} with types), ${#javascript[@]} JavaScript, ${#lua[@]} Lua files"

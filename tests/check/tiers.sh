@@ -5,9 +5,9 @@ set -u
 . tests/lib/expect.sh
 expect_code 0 ctest --test-dir "$1/tests" --show-only
 existing=$(sed -n 's/^ *Test *#[0-9]*: //p' <<<"$out")
-listed() { awk -v tier="^$1\$" '$1 ~ tier {print $3}' tests/tiers; }
+listed() { awk -v tier="^$1\$" '$1 ~ tier {print $4}' tests/tiers; }
 
-case_syntax() { expect_empty "lines" grep -vE '^#|^[123] +[0-9]+ [-/_[:alnum:]]+$' tests/tiers; }
+case_syntax() { expect_empty "lines" grep -vE '^#|^[123] +[0-9]+ +[0-9]+ [-/_[:alnum:]]+$' tests/tiers; }
 case_names() { expect_empty "tests that do not exist" grep -vxF "$existing" <<<"$(listed '[123]')"; }
 case_areas() {
     local area first

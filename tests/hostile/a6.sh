@@ -8,7 +8,7 @@ export LC_ALL=C
 test_root=$(cd "$(dirname "$0")/../.." && pwd)
 . "$test_root/tests/lib/namespace.sh"
 . "$test_root/tests/lib/expect.sh"
-ORLOP_BUILD=${ORLOP_BUILD:-$test_root/build/release}
+ORLOP_BUILD=${ORLOP_BUILD:-$test_root/build/quick}
 [ -x "$ORLOP_BUILD/tests/hostile/hostile_api" ] || { echo "SKIP: hostile_api is not built"; exit 77; }
 test_dir=$(mktemp -d /tmp/orlop-a6-XXXXXX)
 export ORLOP_RUN_DIR=$test_dir/run ORLOP_STATE_DIR=$test_dir/state

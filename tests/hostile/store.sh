@@ -3,7 +3,7 @@
 set -u
 export LC_ALL=C
 test_root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
-programs=${ORLOP_BUILD:-$test_root/build/release}/tests/hostile
+programs=${ORLOP_BUILD:-$test_root/build/quick}/tests/hostile
 [ "$(id -u)" = 0 ] || { echo "SKIP: needs root"; exit 77; }
 [ -x "$programs/hostile_store" ] || { echo "SKIP: $programs/hostile_store is not built"; exit 77; }
 test_dir=$(mktemp -d /tmp/orlop-store-XXXXXX)

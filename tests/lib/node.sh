@@ -3,7 +3,7 @@
 #   . "$(dirname "$0")/../../lib/node.sh"  re-executes the test in new namespaces
 #   node_start; orlop ARGS...; node_stop
 #
-# ORLOP_BUILD: the build directory (default build/release). When the test ends, however it ends, the node
+# ORLOP_BUILD: the build directory (default build/quick). When the test ends, however it ends, the node
 # is stopped, its directories are deleted and the leftover checker must find nothing.
 # shellcheck shell=bash
 set -u
@@ -11,7 +11,7 @@ export LC_ALL=C
 test_root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 # shellcheck source=tests/lib/expect.sh
 . "$test_root/tests/lib/expect.sh"
-ORLOP_BUILD=${ORLOP_BUILD:-$test_root/build/release}
+ORLOP_BUILD=${ORLOP_BUILD:-$test_root/build/quick}
 images=${ORLOP_TEST_IMAGES:-$test_root/deploy/images/out}
 
 [ -x "$ORLOP_BUILD/cli/orlop" ] || { echo "SKIP: $ORLOP_BUILD/cli/orlop is not built"; exit 77; }

@@ -8,7 +8,7 @@ from pathlib import Path
 from commands import NOT_STEPS, READ_ONLY
 from steps import KINDS
 
-BUILD = Path(os.environ.get("ORLOP_BUILD", Path(__file__).resolve().parents[2] / "build/release"))
+BUILD = Path(os.environ.get("ORLOP_BUILD", Path(__file__).resolve().parents[2] / "build/quick"))
 
 
 def orlop(*words):

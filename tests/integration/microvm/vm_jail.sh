@@ -13,7 +13,7 @@ if [ "${VM_INSIDE-}" != 1 ]; then
 fi
 . "$(dirname "$0")/../../lib/expect.sh"
 here=$(cd "$(dirname "$0")/../.." && pwd)
-build=${ORLOP_BUILD:-$here/../build/release}
+build=${ORLOP_BUILD:-$here/../build/quick}
 linux=$("$here/vm/kernel") || { echo "SKIP: there is no kernel for guests"; exit 77; }
 dir=$(mktemp -d /var/tmp/orlop-test-XXXXXX)
 trap 'rm -rf "$dir"' EXIT

@@ -4,7 +4,7 @@
 . "$(dirname "$0")/../../lib/namespace.sh"
 here=$(cd "$(dirname "$0")" && pwd)
 . "$here/../../lib/expect.sh"
-tests=${ORLOP_BUILD:-$here/../../../build/release}/tests/unit/snapshot/test_snapstore
+tests=${ORLOP_BUILD:-$here/../../../build/quick}/tests/unit/snapshot/test_snapstore
 dir=$(mktemp -d /tmp/orlop-snapstore-XXXXXX)
 trap 'umount -q "$dir/fs"; umount "$dir"; rmdir "$dir"' EXIT
 mount -t tmpfs orlop-test "$dir" && mkdir "$dir/fs" || fail "a tmpfs"
