@@ -193,7 +193,7 @@ void api__snapshot_rollback(struct sched *s, struct bus_stream *stream,
     begin.undo = r->undo;
     begin.accept = r->accept;
     if (r->undo + r->accept + (*r->snapshot != 0) != 1) {
-        err_say(&why, -EINVAL, "a rollback needs exactly one of --snapshot, --undo and --accept");
+        err_say(&why, -EINVAL, "a restore needs exactly one of --from, --undo and --accept");
     } else if (*r->snapshot && !snapshots_has_stored_response(&s->state, r->request)) {
         const Orlop__Snap *m = snap_lookup(&s->state, r->app, r->snapshot, &why);
         if (m && plan_rollback(&a, &s->state, m, r, &begin, &why) == 0 &&

@@ -71,7 +71,7 @@ orlop_unit_test(test_webhooks SOURCES test_webhooks.c LIBS orlop_scheduler PkgCo
 set_source_files_properties(test_incidents.c test_webhooks.c members.c fake_node.c two_nodes.c PROPERTIES COMPILE_OPTIONS "-Wno-write-strings;-Wno-cast-qual")
 orlop_unit_test(test_group SOURCES test_group.c LIBS orlop_scheduler)
 orlop_unit_test(test_copies SOURCES test_copies.c LIBS orlop_scheduler)
-target_link_options(test_copies PRIVATE "LINKER:--wrap=clock_gettime,--wrap=local_images_visit,--wrap=agents_conn,--wrap=bus_request_pb,--wrap=bus_end,--wrap=bus_fail,--wrap=bus_stream_accept,--wrap=bus_cancel")
+target_link_options(test_copies PRIVATE "LINKER:--wrap=clock_gettime,--wrap=local_images_visit,--wrap=sched_propose_one,--wrap=agents_conn,--wrap=bus_request_pb,--wrap=bus_end,--wrap=bus_fail,--wrap=bus_stream_accept,--wrap=bus_cancel")
 orlop_unit_test(test_needs SOURCES test_needs.c LIBS orlop_scheduler)
 orlop_unit_test(test_holders SOURCES test_holders.c ${PROJECT_SOURCE_DIR}/scheduler/features/images/image_sources.c LIBS orlop_base)
 # The bus is played by the test.

@@ -67,6 +67,10 @@ void __wrap_bus_end(struct bus_stream *) {
 typeof(bus_stream_accept) __wrap_bus_stream_accept;
 void __wrap_bus_stream_accept(struct bus_stream *, const struct bus_stream_ops *, void *) {
 }
+typeof(sched_propose_one) __wrap_sched_propose_one;
+int __wrap_sched_propose_one(struct sched *, Orlop__Entry__WhatCase, void *, sched_cb, void *) {
+    return 0;
+}
 typeof(bus_cancel) __wrap_bus_cancel;
 void __wrap_bus_cancel(struct bus_stream *s) {
     f.ops->closed(s, s, &(struct err){.code = -ECANCELED});

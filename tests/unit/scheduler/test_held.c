@@ -176,6 +176,8 @@ static struct service *add_web(Orlop__Port *port) {
     assert_int_equal(state__add_app(&f.sched.state, "shop", &a), 0);
     assert_int_equal(spec_seal(p), 0);
     a->spec = p;
+    a->release.newest = spec_ref(p);
+    a->release.accepted = spec_ref(p);
     assert_int_equal(state__add_service(&f.sched.state, a, "web", &svc), 0);
     return svc;
 }

@@ -208,7 +208,7 @@ static void test_0_5_0(void **) {
 }
 
 static void test_0_6_0(void **) {
-    replay(&(struct release){"0.6.0", 0, 0, "", true});
+    replay(&(struct release){"0.6.0", 1361, 175, "", true});
 }
 
 int main(void) {

@@ -379,7 +379,7 @@ static bool is_below_deploy_limit(const struct deploying *d) {
 
 static void on_variables(struct call *c) {
     struct deploying *d = c->data;
-    /* An older leader has no variables, and a client that may not read them may not deploy the app either. */
+    /* A client that may not read the variables may not deploy the app either. */
     if (d->why.code && !client_error_means_absent(d->why.code)) {
         call_fail(c, &d->why);
         return;
