@@ -15,10 +15,10 @@ target_link_options(sim PRIVATE -Wl,--wrap=asession_applied)
 # Each check looks at the few kinds of entry or change that concern it.
 set_source_files_properties(check_state.c keeper.c PROPERTIES COMPILE_OPTIONS -Wno-switch-enum)
 
-# One half for each tier. tests/full/list has the long form.
-foreach(half IN ITEMS 1-1500 1501-3000)
-  add_test(NAME sim/seeds-${half} COMMAND sim --seeds ${half})
-  set_tests_properties(sim/seeds-${half} PROPERTIES LABELS sim TIMEOUT 3600 # on what others leave
+# The first range is in the first tier; the others are small enough for the merge gate's budget. tests/full/list has the long form.
+foreach(range IN ITEMS 1-300 301-750 751-1500 1501-3000)
+  add_test(NAME sim/seeds-${range} COMMAND sim --seeds ${range})
+  set_tests_properties(sim/seeds-${range} PROPERTIES LABELS sim TIMEOUT 3600 # on what others leave
     ENVIRONMENT GLIBC_TUNABLES=glibc.malloc.hugetlb=1) # huge pages: a tenth of the time
 endforeach()
 # Seeds of the long form that once failed.

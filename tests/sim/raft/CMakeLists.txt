@@ -12,5 +12,7 @@ foreach(call IN ITEMS _exit __pread_chk __read_chk clock_gettime close closedir 
   target_link_options(sim_raft PRIVATE -Wl,--wrap=${call})
 endforeach()
 
-add_test(NAME sim/raft COMMAND sim_raft --seeds 1-10000)
-set_tests_properties(sim/raft PROPERTIES LABELS sim TIMEOUT 3600)
+foreach(range IN ITEMS 1-2000 2001-10000) # the first and the second tier
+  add_test(NAME sim/raft-${range} COMMAND sim_raft --seeds ${range})
+  set_tests_properties(sim/raft-${range} PROPERTIES LABELS sim TIMEOUT 3600)
+endforeach()
