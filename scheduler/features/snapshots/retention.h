@@ -3,7 +3,7 @@
  * neither may cost the snapshots from before. So the age that `keep` limits is summed along the series, and a gap in
  * the series counts as one interval of the schedule. Snapshots of a schedule that their services had earlier belong
  * to the series of the present one. The newest snapshot with a copy on each target never expires.
- * Loop thread only. No I/O. See tests/unit/scheduler/test_snaps.c */
+ * Loop thread only. No I/O. See tests/unit/scheduler/features/snapshots/test_snaps.c */
 #ifndef ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_RETENTION_H
 #define ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_RETENTION_H
 

@@ -1,6 +1,6 @@
 #!/bin/bash
 # Fixed limits on a real node: `status` warns, the network pool grows, and the proxy serves more than 1,000 routes.
-# unit/scheduler/test_fixed_limits.c has the sizes of the cluster state.
+# unit/scheduler/problems/test_fixed_limits.c has the sizes of the cluster state.
 . "$(dirname "$0")/../../lib/node.sh"
 PATH=$PATH:/usr/sbin command -v haproxy >/dev/null || { echo "SKIP: needs haproxy"; exit 77; }
 cd "$test_dir" || exit

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* tests/unit/scheduler/scenario_int.h - between the files of the scenarios: what people and the planner do
+/* tests/unit/scheduler/lib/scenario_int.h - between the files of the scenarios: what people and the planner do
  * (scenario.c), what nodes do and what is done with them (scenario_nodes.c). */
 #ifndef ORLOP_TEST_SCENARIO_INT_H
 #define ORLOP_TEST_SCENARIO_INT_H

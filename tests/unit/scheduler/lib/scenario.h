@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* tests/unit/scheduler/scenario.h - golden traces: a scenario file is the specification.
+/* tests/unit/scheduler/lib/scenario.h - golden traces: a scenario file is the specification.
  *
  * Lines that start with "$ " are commands, the lines below each are what it causes, one change a
  * line. What is a tenant's is TENANT@NAME; %N stands for the id of the Nth task, counted round.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* tests/unit/scheduler/rig.h - a real scheduler process, a client, and an agent that only pretends.
+/* tests/unit/scheduler/lib/rig.h - a real scheduler process, a client, and an agent that only pretends.
  *
  * The scheduler runs in a process of its own, in a private directory below the test's temporary
  * one; it can be killed and started again. Client and agent share the test's loop. Waits end at

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* tests/unit/scheduler/two_nodes.h - the scheduler of members.h with its own node, and a plain one that was taken over. Both
+/* tests/unit/scheduler/lib/two_nodes.h - the scheduler of members.h with its own node, and a plain one that was taken over. Both
  * only pretend. */
 #ifndef ORLOP_TEST_TWO_NODES_H
 #define ORLOP_TEST_TWO_NODES_H

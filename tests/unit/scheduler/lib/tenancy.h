@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* tests/unit/scheduler/tenancy.h - a state with tenants, and an app of theirs, for the tests of tenants, quotas and shares. */
+/* tests/unit/scheduler/lib/tenancy.h - a state with tenants, and an app of theirs, for the tests of tenants, quotas and shares. */
 #ifndef ORLOP_TESTS_UNIT_SCHEDULER_TENANCY_H
 #define ORLOP_TESTS_UNIT_SCHEDULER_TENANCY_H
 

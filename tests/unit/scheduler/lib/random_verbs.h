@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* tests/unit/scheduler/random_verbs.h - scenarios of all that two tenants, an administrator and nodes can do, on few names.
+/* tests/unit/scheduler/lib/random_verbs.h - scenarios of all that two tenants, an administrator and nodes can do, on few names.
  *
  * Each seed uses only some of the verbs and some of the keys of a manifest: a fault that takes ten steps among five verbs is
  * never met among fifty.

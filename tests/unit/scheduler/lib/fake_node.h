@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* tests/unit/scheduler/fake_node.h - a node that only pretends, on a thread of its own, for the scheduler of members.h. */
+/* tests/unit/scheduler/lib/fake_node.h - a node that only pretends, on a thread of its own, for the scheduler of members.h. */
 #ifndef ORLOP_TEST_FAKE_NODE_H
 #define ORLOP_TEST_FAKE_NODE_H
 

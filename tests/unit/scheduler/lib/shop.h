@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* tests/unit/scheduler/shop.h - the app "shop" on a rig: db, and web, which needs it and has replicas. */
+/* tests/unit/scheduler/lib/shop.h - the app "shop" on a rig: db, and web, which needs it and has replicas. */
 #ifndef ORLOP_TEST_SHOP_H
 #define ORLOP_TEST_SHOP_H
 

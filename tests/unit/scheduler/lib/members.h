@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* tests/unit/scheduler/members.h - a real scheduler that others can join, in a network of its own, and those who do.
+/* tests/unit/scheduler/lib/members.h - a real scheduler that others can join, in a network of its own, and those who do.
  *
  * For tests that hold one thing against another from the outside: each function ends the test when it fails, but
  * members_ask.
