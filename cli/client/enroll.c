@@ -18,6 +18,7 @@
 #include "proto/identity/identity.h"
 #include "proto/identity/token.h"
 #include "proto/model/defaults.h"
+#include "proto/model/upgrade.h"
 
 enum {
     CONNECT_TIMEOUT_MS =
@@ -196,6 +197,7 @@ static int request_join(struct client *c, const struct token *t, const char *nam
     q.secret = (ProtobufCBinaryData){sizeof t->secret, (uint8_t *) (uintptr_t) t->secret};
     q.request = request;
     q.keeps_key = true;
+    q.state_version = STATE_VERSION_NEWEST;
     q.name = (char *) (uintptr_t) name;
     r = client_try(c, ORLOP__METHOD__JOIN, &q, &a->arena, &answer, &err);
     mem_free(request);

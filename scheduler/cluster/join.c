@@ -15,6 +15,7 @@
 #include "proto/identity/seal.h"
 #include "proto/identity/token.h"
 #include "proto/model/tenant.h"
+#include "proto/model/upgrade.h"
 #include "sign.h"
 
 enum { SUFFIX_MAX = 5 /* "-1000" */, TRIES_MAX = 20 };
@@ -202,6 +203,17 @@ static bool passes_rate_limit(struct sched *s, const Orlop__StoredToken *t, bool
     return cert_limit_admits(&s->cluster->strangers, who, clock_mono_ns());
 }
 
+/* Refuses a machine before it spends the token: it could not open a session. */
+static int check_joining_release(const struct state *s, const Orlop__StoredToken *t,
+                                 const Orlop__JoinRequest *q, struct err *why) {
+    const enum role role = role_of_name(t->role);
+    if (role != ROLE_NODE && role != ROLE_SCHEDULER) return 0;
+    char name[CERT_NAME_MAX + 1];
+    sanitize_name(q->name, name);
+    return upgrade_check_node(name, q->state_version ? q->state_version : STATE_VERSION_PREVIOUS,
+                              s->rules, why);
+}
+
 void join_handle_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     static const struct bus_stream_ops ops = {.closed = join_closed};
     const Orlop__JoinRequest *q = (const void *) req;
@@ -227,6 +239,8 @@ void join_handle_request(struct sched *s, struct bus_stream *stream, const Proto
         bus_fail(stream, r, "%s", err.text);
     else if (!passes_rate_limit(s, t, r < 0))
         bus_fail(stream, -EAGAIN, "too many join requests with this kind of token; retry");
+    else if (check_joining_release(&s->state, t, q, &err) < 0)
+        bus_fail(stream, -ENOTSUP, "%s", err.text);
     else if (cert_csr_key_hash(c->request, c->key, &err) < 0)
         bus_fail(stream, -EBADMSG, "%s", err.text);
     else

@@ -46,6 +46,7 @@ void problem_report(const struct problem_sink *to, struct finding f, const char 
 
 /* From the node's heartbeats. Zeros: unknown. */
 struct node_facts {
+    bool too_old; /* the leader refuses its release */
     struct disk_space disk, volumes_disk;
     int64_t clock_skew_ms; /* its clock minus the leader's */
     int64_t cert_until_s;

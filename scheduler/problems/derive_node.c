@@ -152,7 +152,8 @@ void problems_derive_node(const struct problem_sink *to, const struct node *n,
         /* A service that could not leave the drained node is reported separately. */
         const bool drained = n->mode == ORLOP__NODE_MODE__NODE_DRAINING;
         if (drained) f.severity = PROBLEM_WARNING;
-        const bool is_too_old = !upgrade_allows_node(n->inventory->rules, n->state->rules);
+        const bool is_too_old =
+            facts->too_old || !upgrade_allows_node(n->inventory->rules, n->state->rules);
         if (is_too_old) f.template = "upgrade node NODE";
         problem_report(to, f, "node %s is %s%s%s", n->name, drained ? "drained and " : "",
                        n->returning_idx ? "reconnecting" : "down",

@@ -158,7 +158,8 @@ static void derive_node_problems(struct sched *s, const struct problem_sink *to)
     map_each (const struct node, n, &s->state.nodes) {
         const struct agents_info info = agents_info_of(s->agents, n->name);
         Orlop__PathFault faults[NODE_PATH_FAULTS_MAX];
-        struct node_facts facts = {.path_faults = faults,
+        struct node_facts facts = {.too_old = info.too_old,
+                                   .path_faults = faults,
                                    .n_path_faults = path_faults_of(s->agents, n, faults)};
         if (n->up || info.connected) {
             facts.disk = info.disk;

@@ -92,6 +92,7 @@ struct agent {
     int64_t leased_ms;        /* no leader has granted it a lease since then */
     int64_t refused_until_ms; /* it gets no session before then */
     bool seen;                /* it has sent Hello to this process */
+    bool too_old;             /* its last Hello was refused because of its release */
     struct agents_lag lag;
     uint64_t acked_idx; /* never decreases, even across sessions */
     uint32_t cpu_permille;

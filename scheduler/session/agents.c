@@ -274,6 +274,7 @@ struct agents_info agents_info_of(const struct agents *a, const char *node) {
     if (!g) return (struct agents_info){0};
     return (struct agents_info){
         .connected = g->session && g->session->stage == SESSION_SYNCED,
+        .too_old = g->too_old,
         .acked_idx = acked_of(a, node),
         .memory_used_bytes = g->memory_used_bytes,
         .cpu_permille = g->cpu_permille,

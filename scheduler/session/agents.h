@@ -10,6 +10,7 @@
 /* Node data that is not replicated. */
 struct agents_info {
     bool connected;
+    bool too_old; /* as in struct agent */
     uint64_t acked_idx, memory_used_bytes;
     uint32_t cpu_permille;
     bool clock_known;      /* false: no heartbeat yet */

@@ -169,14 +169,21 @@ static int validate_reported_inventory(struct session *s, struct err *why) {
     return claims_check_wireguard_key(st, node, said, why);
 }
 
+/* The state has only the release with which the node last registered, so remember a refusal for `orlop status`. */
+static int check_release(struct session *s, struct err *why) {
+    const uint32_t current = s->agents->sched->state.rules;
+    const int r = upgrade_check_node(s->hello->node, s->hello->inventory->rules, current, why);
+    struct agent *g = agents__find_or_create(s->agents, s->hello->node);
+    if (g) g->too_old = r < 0;
+    return r;
+}
+
 static void start_session(struct session *s) {
     struct sched *sched = s->agents->sched;
     struct bus_peer peer = bus_conn_peer(bus_stream_conn(s->stream));
     struct err err = {0};
     int r = roles_check(sched, &peer, NEED_NODE, &err); /* a follower's state may be stale */
-    if (!r)
-        r = upgrade_check_node(s->hello->node, s->hello->inventory->rules, sched->state.rules,
-                               &err);
+    if (!r) r = check_release(s, &err);
     if (r < 0) {
         session_fail(s, r, err.text);
         return;

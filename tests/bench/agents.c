@@ -390,6 +390,7 @@ static void write_to_api(uint32_t method, const ProtobufCMessage *m, Orlop__Requ
 
 static void join(struct agent *a, struct token *t) {
     Orlop__JoinRequest q = ORLOP__JOIN_REQUEST__INIT;
+    q.state_version = STATE_VERSION_NEWEST;
     struct arena arena;
     char *key;
     ensure(cert_new_key(&key, NULL) == 0 && cert_create_csr(key, &q.request, NULL) == 0);

@@ -7,6 +7,7 @@
 #include "lockout_rig.h"
 #include "proto/base/mem.h"
 #include "proto/identity/token.h"
+#include "proto/model/upgrade.h"
 
 /* The way to the leader is everybody's, and Raft's. With the leader gone, a refusal is the second one's own. */
 static void test_scheduler_passes_on_a_tenants_share_alone(void **state) {
@@ -122,6 +123,7 @@ static void test_what_a_member_repeats_is_noted_once(void **state) {
 static bool is_held_up(struct members *w, const char *url, struct token *t, const char *key,
                        int n) {
     Orlop__JoinRequest q = ORLOP__JOIN_REQUEST__INIT;
+    q.state_version = STATE_VERSION_NEWEST;
     struct identity *pinned;
     struct client *c;
     struct err err = {0};

@@ -17,6 +17,7 @@
 static int join_without(struct members *w, char *request) {
     uint8_t secret[TOKEN_SECRET_LEN] = {1};
     Orlop__JoinRequest q = ORLOP__JOIN_REQUEST__INIT;
+    q.state_version = STATE_VERSION_NEWEST;
     struct identity *pinned;
     struct client *c;
     struct err err = {0};

@@ -11,6 +11,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/model/upgrade.h"
 #include "proto/validate/check.h"
 #include "scheduler/api/api.h"
 #include "shop.h"
@@ -616,6 +617,7 @@ static void test_large_request_to_join_is_not_decoded(void **state) {
     struct arena a;
     struct err err = {0};
     Orlop__JoinRequest q = ORLOP__JOIN_REQUEST__INIT;
+    q.state_version = STATE_VERSION_NEWEST;
     auto_free char *name = mem_zalloc(API_ANONYMOUS_BYTES + 1);
     arena_init(&a, 1 << 20);
     assert_null(

@@ -25,6 +25,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/model/upgrade.h"
 #include "scheduler/raft/snapshot_frame.h"
 
 enum { BACKUP_HEAD = 16 };
@@ -119,6 +120,7 @@ int members_try_join(struct members *w, struct token *t, const char *key, char *
     struct identity *pinned;
     struct client *c;
     Orlop__JoinRequest j = ORLOP__JOIN_REQUEST__INIT;
+    j.state_version = STATE_VERSION_NEWEST;
     assert_int_equal(cert_create_csr(key, &j.request, err), 0);
     assert_int_equal(identity_new_pinned(w->cluster->pin.data, &pinned, err), 0);
     assert_int_equal(client_dial(members_url, pinned, MEMBERS_PATIENCE_MS, &c, err), 0);

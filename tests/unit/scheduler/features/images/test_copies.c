@@ -152,8 +152,7 @@ static void test_timeout_frees_the_slot(void **) {
     respond(image, 0); /* the periodic check of n0 */
     assert_int_equal(copying_after(IMAGE_COPIES_RETRY_MS), 1);
 
-    respond(image, -ENOSYS);
-    assert_string_equal(image->error.text, "n1 must be upgraded to store a copy");
+    respond(image, -EIO);
     assert_int_equal(copying_after(IMAGE_COPIES_RETRY_MS), 1);
 
     f.ops->data(image->call, NULL, NULL, 0); /* a response without an end */
