@@ -144,3 +144,7 @@ void cluster_accept_raft_stream(struct sched *s, struct bus_stream *stream,
     else
         bus_fail(stream, -EAGAIN, "%s is not known to this scheduler yet", name);
 }
+
+void cluster_update_replication(struct cluster *c) {
+    peers_update_replication(c);
+}

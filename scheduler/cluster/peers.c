@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cluster.h"
 #include "member_list.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
@@ -27,7 +26,7 @@ static int check_release(const struct cluster *c, const struct peer *p, struct e
     if (!n) return 0; /* it is joining, and its hello was checked; or our log is not applied yet */
 
     /* The state records the release with which the node last registered. Older releases all seem to be the previous one in
- * their hello. */
+     * their hello. */
     uint32_t supported = n->inventory->rules;
     if (p->state_version > STATE_VERSION_PREVIOUS ||
         (p->state_version && p->state_version < supported))
@@ -43,7 +42,7 @@ static void set_raft_connection(struct cluster *c, struct peer *p, struct bus_co
         store_connect(c->sched->store, p->member.id, p->replicates ? conn : NULL);
 }
 
-void cluster_update_replication(struct cluster *c) {
+void peers_update_replication(struct cluster *c) {
     for (size_t i = 0; i < STATE_MEMBERS_MAX; i++) {
         struct peer *p = &c->peers[i];
         if (p->up && p->replicates != (check_release(c, p, NULL) == 0))
@@ -54,7 +53,7 @@ void cluster_update_replication(struct cluster *c) {
 void peers_set_state_version(struct cluster *c, const char *node, uint32_t version) {
     for (size_t i = 0; i < STATE_MEMBERS_MAX; i++)
         if (str_eq(c->peers[i].member.node, node)) c->peers[i].state_version = version;
-    cluster_update_replication(c);
+    peers_update_replication(c);
 }
 
 static bool has_expected_identity(const struct peer *p, const struct bus_conn *conn) {
@@ -154,7 +153,7 @@ static void redial_unresponsive_peers(void *ctx) {
         disconnect_peer(c, p);
         dial_raft_and_request_conns(c, p);
     }
-    cluster_update_replication(c);
+    peers_update_replication(c);
     c->ops->beat(c);
 }
 

@@ -11,6 +11,7 @@ void peers_redial_former_leader(struct cluster *c);
 void peers_attach_to_raft(
     struct cluster *c); /* hands the connections to Raft once the log is open */
 void peers_close(struct cluster *c);
+void peers_update_replication(struct cluster *c); /* see cluster_update_replication */
 void peers_set_state_version(struct cluster *c, const char *node,
                              uint32_t version); /* from its hello */
 /* The connection for non-Raft requests; NULL if it is down. */

@@ -14,6 +14,7 @@
 #include "proto/base/str.h"
 #include "proto/bus/bus.h"
 #include "proto/codec/arena.h"
+#include "proto/model/upgrade.h"
 #include "proto/model/write_outcome.h"
 #include "runtime/fs/tar.h"
 
@@ -34,11 +35,12 @@ struct fake {
     char url[160];
 };
 
-static char running[] = "running", node[] = "node1";
+static char release[] = RELEASE_PREVIOUS, node[] = "node1";
 
 static void version(struct bus_stream *s) {
     Orlop__VersionAnswer a = ORLOP__VERSION_ANSWER__INIT;
-    a.version = running;
+    a.version = release;
+    a.state_version = STATE_VERSION_NEWEST;
     bus_respond_pb(s, &a.base);
 }
 

@@ -11,9 +11,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "../replay/record.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "../replay/record.h"
 #include "scheduler/state/apply/apply.h"
 #include "scheduler/state/persist/state_codec.h"
 #include "scheduler/state/release/canary.h"
