@@ -16,7 +16,7 @@ enum { MICROVM_KVM_MAJOR = 10, MICROVM_KVM_MINOR = 232 };
 
 /* This exact size marks a disk created without a quota, which is left unchanged. Tenants with a quota must not
  * create one. */
-#define MICROVM_UNLIMITED_BYTES ((uint64_t) DEFAULT_DISK_GIB << 30)
+constexpr uint64_t MICROVM_UNLIMITED_BYTES = (uint64_t) DEFAULT_DISK_GIB << 30;
 
 struct microvm {
     const struct prepare_input *in;

@@ -6,8 +6,8 @@
 #include "schema.h"
 
 #define K(x) (1U << (x))
-#define ANY_SCALAR (K(CF_NULL) | K(CF_BOOL) | K(CF_INT) | K(CF_FLOAT) | K(CF_STR))
-#define NUMBER (K(CF_INT) | K(CF_FLOAT))
+constexpr unsigned ANY_SCALAR = K(CF_NULL) | K(CF_BOOL) | K(CF_INT) | K(CF_FLOAT) | K(CF_STR);
+constexpr unsigned NUMBER = K(CF_INT) | K(CF_FLOAT);
 #define KEYS(array) .keys = (array), .n = array_len(array)
 #define WORDS(...)                                                                                 \
     (const char *const[]) {                                                                        \

@@ -41,6 +41,6 @@ static inline double autoscale_memory_bytes(const Orlop__Service *s) {
 }
 
 /* A metric within 10% of its target causes no scaling. */
-#define AUTOSCALE_TOLERANCE 0.1
+constexpr double AUTOSCALE_TOLERANCE = 0.1;
 
 #endif

@@ -47,7 +47,7 @@ enum {
     CHECK_LOGIN_BYTES = 16 << 10, /* tokens are long */
 };
 
-#define CHECK_BYTES_MAX (UINT64_C(1) << 50) /* upper bound of memory and tmpfs sizes */
+constexpr uint64_t CHECK_BYTES_MAX = UINT64_C(1) << 50; /* upper bound of memory and tmpfs sizes */
 
 /* [a-z0-9][a-z0-9_-]*, at most CHECK_NAME_MAX. */
 bool check_is_app_name(const char *s);

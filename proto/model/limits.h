@@ -51,11 +51,11 @@ enum {
     LIMIT_TENANT_PIDS = 4096, /* per container */
 };
 /* A node accepts 64 MiB of desired state: its tasks (doubled during replacement) and the view of all services. */
-#define LIMIT_NODE_TASKS_BYTES (UINT64_C(20) << 20)
-#define LIMIT_VIEW_BYTES (UINT64_C(16) << 20)
-#define LIMIT_MICROVM_BYTES (UINT64_C(128) << 20)  /* minimum memory */
-#define LIMIT_LOG_BYTES (UINT64_C(1) << 44)        /* of a file */
-#define LIMIT_TENANT_CONTENT_BYTES (2u << 20)      /* secrets and configs per container */
-#define LIMIT_TENANT_LOG_BYTES (UINT64_C(1) << 30) /* all log files of a container */
+constexpr uint64_t LIMIT_NODE_TASKS_BYTES = UINT64_C(20) << 20;
+constexpr uint64_t LIMIT_VIEW_BYTES = UINT64_C(16) << 20;
+constexpr uint64_t LIMIT_MICROVM_BYTES = UINT64_C(128) << 20; /* minimum memory */
+constexpr uint64_t LIMIT_LOG_BYTES = UINT64_C(1) << 44;       /* of a file */
+constexpr unsigned LIMIT_TENANT_CONTENT_BYTES = 2 << 20; /* secrets and configs per container */
+constexpr uint64_t LIMIT_TENANT_LOG_BYTES = UINT64_C(1) << 30; /* all log files of a container */
 
 #endif

@@ -8,7 +8,7 @@
 #include "proto/base/err.h"
 
 enum { ZONE_DAY_S = 86400, ZONE_CHANGES_MAX = 512, ZONE_NAME_MAX = 64, ZONE_TEXT_MAX = 64 };
-#define ZONE_LAST_S INT64_C(253402300799) /* the year 9999 */
+constexpr int64_t ZONE_LAST_S = 253402300799; /* the year 9999 */
 
 /* A transition on the WEEKth WEEKDAY of MONTH (5: the last), at AT_S in the preceding local time. */
 struct zone_change {

@@ -16,7 +16,8 @@ enum { SPARE_BYTES = 4 << 20 };
 /* A group gets an eighth of the node's PIDs. The limits of a few members could add up to all PIDs,
  * and then no container could fork. */
 enum { PIDS_SHARES = 8 };
-#define NO_LIMIT (UINT64_C(1) << 62) /* or more: v1 reports "unlimited" as a huge number */
+/* This value or more means no limit: v1 reports "unlimited" as a huge number. */
+constexpr uint64_t NO_LIMIT = UINT64_C(1) << 62;
 
 /* v1 requires the memory limit to be at most the memory+swap limit. The latter is listed twice, so
  * that it is raised first and lowered last. */

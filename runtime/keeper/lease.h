@@ -12,7 +12,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/err.h"
 
-#define LEASE_NONE INT64_MAX /* no other node could take over */
+constexpr int64_t LEASE_NONE = INT64_MAX; /* no other node could take over */
 
 struct lease {
     _Atomic int64_t until_ms; /* 0: there was none yet */

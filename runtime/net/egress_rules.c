@@ -15,7 +15,8 @@ enum {
     PRIORITY = -190, /* after conntrack; before mangle, whose packet marks we would overwrite */
     BURST_BYTES = 128 << 10, /* admits a 64 KiB GSO packet at any rate */
 };
-#define RATE_MAX (UINT64_C(16) << 30) /* the kernel's token arithmetic overflows soon above this */
+/* The kernel's token arithmetic overflows soon above this. */
+constexpr uint64_t RATE_MAX = UINT64_C(16) << 30;
 
 /* A tenant chooses its services' names, so their IDs must not be able to collide with the administrator's. */
 uint32_t egress__hash_domain_name(enum egress_level level, const char *name) {

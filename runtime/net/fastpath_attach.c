@@ -15,7 +15,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 
-#define TCX_INGRESS ((enum bpf_attach_type) 46) /* Debian 12's headers do not have it yet */
+constexpr enum bpf_attach_type TCX_INGRESS = 46; /* Debian 12's headers do not have it yet */
 enum { PROGRAMS_MAX = 64 };
 
 /* --- tcx --- */

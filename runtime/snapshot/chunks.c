@@ -19,7 +19,7 @@ enum {
     STRIDE_BYTES = 4 << 20, /* free space is checked and writeback started at this interval */
     FILE_NAME_MAX = SNAPDIR_NAME_MAX + 8,
 };
-#define INDEX_MAX ((size_t) CHUNKS_MAX * sizeof(struct chunk_record) + SNAPSTORE_ID_BYTES)
+constexpr size_t INDEX_MAX = (size_t) CHUNKS_MAX * sizeof(struct chunk_record) + SNAPSTORE_ID_BYTES;
 
 int chunk_io_init(struct chunk_io *h, const struct snapdir *s) {
     *h = (struct chunk_io){.fd = -1, .data = mem_alloc(CHUNK_BYTES)};

@@ -11,7 +11,7 @@
 #include "runtime/snapshot/delta.h"
 #include "runtime/snapshot/store.h"
 
-#define CHUNK_NONE UINT32_MAX
+constexpr uint32_t CHUNK_NONE = UINT32_MAX;
 
 struct chunk_record { /* an index entry; sorted by AT */
     struct snapstore_id id;

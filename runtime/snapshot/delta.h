@@ -33,7 +33,7 @@ must_use int delta_decode_listing(struct delta_bytes old, struct delta_bytes del
 /* ---- chunks ---- */
 
 typedef uint64_t delta_mask;
-#define DELTA_ALL_BLOCKS UINT64_MAX
+constexpr uint64_t DELTA_ALL_BLOCKS = UINT64_MAX;
 enum { DELTA_BLOCKS = 64 };
 
 /* Not cryptographic. After a collision, the decoded chunk does not match its ID. */

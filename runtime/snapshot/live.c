@@ -9,7 +9,7 @@
 #include "runtime/snapshot/chunks.h"
 
 /* An unchanged chunk is replaced by padding, so that the receiver does not time out while a large file is compared. */
-#define LENGTH_OF_PADDING UINT32_MAX
+constexpr uint32_t LENGTH_OF_PADDING = UINT32_MAX;
 enum { PADDING_BYTES = 124 };
 
 /* ---- send ---- */

@@ -70,7 +70,7 @@ struct fit {
     uint32_t *scratch;   /* 3 for each row, and for one more */
     struct map misses;   /* fit_misses.h */
 };
-#define NO_ROW UINT32_MAX
+constexpr uint32_t NO_ROW = UINT32_MAX;
 
 static void fit_free(struct fit *f) {
     fit_misses_clear(&f->misses);

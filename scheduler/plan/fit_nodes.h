@@ -17,7 +17,7 @@ enum {
     FIT_MATES_SHIFT = FIT_RANK_SHIFT + PLACE_RANK_BITS,
     FIT_NEAR_SHIFT = FIT_MATES_SHIFT + 15,
 };
-#define FIT_OUT UINT64_MAX /* the node accepts no tasks */
+constexpr uint64_t FIT_OUT = UINT64_MAX; /* the node accepts no tasks */
 
 /* A node. Rows are in the order of joining: that breaks ties. */
 struct fit_row {

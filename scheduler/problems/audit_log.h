@@ -12,7 +12,7 @@
 #include "proto/codec/arena.h"
 
 enum { AUDIT_RECORDS_MIN = 10000, AUDIT_RECORDS_MAX = 100000, AUDIT_DAYS = 30 };
-#define AUDIT_RETENTION_MS (AUDIT_DAYS * INT64_C(86400000))
+constexpr int64_t AUDIT_RETENTION_MS = AUDIT_DAYS * INT64_C(86400000);
 #define AUDIT_ROLE_CONTAINER "container"
 
 struct audit_log {    /* starts zeroed */

@@ -19,12 +19,12 @@ enum {
 };
 
 /* C-Raft's message types. Their names differ between versions, but the numbers do not. */
-#define RPC_APPEND 1
-#define RPC_APPENDED 2
-#define RPC_VOTE 3
-#define RPC_VOTED 4
-#define RPC_SNAPSHOT 5
-#define RPC_TIMEOUT_NOW 6
+constexpr int RPC_APPEND = 1;
+constexpr int RPC_APPENDED = 2;
+constexpr int RPC_VOTE = 3;
+constexpr int RPC_VOTED = 4;
+constexpr int RPC_SNAPSHOT = 5;
+constexpr int RPC_TIMEOUT_NOW = 6;
 
 /* --- out */
 

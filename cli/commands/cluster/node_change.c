@@ -83,7 +83,7 @@ int node_cordon(struct cli *cli, int argc, char **argv) {
 
 /* --- drain ---------------------------------------------------------------------------------- */
 
-#define NO_TIMEOUT UINT32_MAX
+constexpr uint32_t NO_TIMEOUT = UINT32_MAX;
 
 struct drain {
     bool detach;

@@ -145,7 +145,7 @@ static int backup_status(struct cli *cli, int argc, char **argv) {
 
 /* --- setup ----------------------------------------------------------------------------------- */
 
-#define KEEP_UNSET UINT32_MAX
+constexpr uint32_t KEEP_UNSET = UINT32_MAX;
 
 static void default_unset_retention_fields(Orlop__BackupRetention *m,
                                            const Orlop__BackupRetention *current) {

@@ -63,7 +63,7 @@ static const struct usage rm_usage = {
 /* --- create, update -------------------------------------------------------------------------- */
 
 /* Disables a limit that has a default. On the wire, 0 selects the default. */
-#define WITHOUT_LIMIT UINT32_MAX
+constexpr uint32_t WITHOUT_LIMIT = UINT32_MAX;
 
 struct tenant_options {
     const char *isolation, *cpus, *memory, *disk, *tasks, *volumes, *ports, *requests, *connections,

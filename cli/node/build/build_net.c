@@ -24,8 +24,8 @@ enum { ROUTES_MAX = 256 << 20, BATCH_BYTES = 60000, SLIRP_NET = 0x0a000200, SLIR
 enum { NO_USER = 65535 }; /* -1 in 16 bits, so never a real account */
 
 /* 169.254.0.0/16, where cloud metadata services expose credentials. Blocked as for containers. */
-#define METADATA_NET 0xa9fe0000U
-#define METADATA_LEN 16
+constexpr uint32_t METADATA_NET = 0xa9fe0000;
+constexpr uint32_t METADATA_LEN = 16;
 #define OVERLAY "olx0"
 
 /* The sandbox's and the gateway namespace's addresses in slirp4netns' network. */

@@ -19,7 +19,7 @@
 #include "proto/platform/host_programs.h"
 
 enum { FILE_MAX = 16 << 20, WATCHES_WANTED = 65536 };
-#define FREE_WANTED (UINT64_C(2) << 30)
+constexpr uint64_t FREE_WANTED = UINT64_C(2) << 30;
 
 struct checker {
     const struct doctor_host *m;

@@ -27,7 +27,7 @@ enum {
     CHUNK = 1 << 20,
     NAMES_BYTES = 64 << 10, /* extended attribute names */
 };
-#define INODES_BYTES (UINT64_C(1) << 30)
+constexpr uint64_t INODES_BYTES = UINT64_C(1) << 30;
 
 struct super {
     uint32_t magic, checksum, compatible;

@@ -17,7 +17,7 @@ enum {
     ALONE_EARLY_ONE_IN = 2,
     ALONE_FINAL_ONE_IN = 10,
 };
-#define MIN_RATE_INCREASE 0.01
+constexpr double MIN_RATE_INCREASE = 0.01;
 
 /* Sums the hypergeometric probabilities of the 2x2 tables with the same totals and a larger A, relative to that of
  * (A B; C D). */

@@ -30,8 +30,8 @@ static inline bool rule_is_light(uint64_t memory_bytes) {
 struct node rule_node_without_own_claim(const struct node *n, const struct task *t);
 /* Checks that N has enough unreserved, unclaimed CPU and memory. */
 must_use int rule_fits(const struct node *n, const struct spec_service *def, struct err *why);
-#define RULE_SPEC_BYTES                                                                            \
-    (2 * (uint64_t) LIMIT_NODE_TASKS_BYTES) /* old and new tasks overlap during updates */
+/* Old and new tasks overlap during updates. */
+constexpr uint64_t RULE_SPEC_BYTES = 2 * LIMIT_NODE_TASKS_BYTES;
 /* Checks N's limit on the total size of task specs. Planner only. */
 must_use int rule_spec_fits(const struct node *n, const struct spec_service *def, struct err *why);
 /* Checks that ADDRESSES has one address for each network of DEF. rule_may_assign() relies on this. */

@@ -10,7 +10,7 @@
 
 typedef unsigned long long ull;
 enum { TERMS_MAX = 1 << 10 };
-#define REFUSED UINT64_MAX
+constexpr uint64_t REFUSED = UINT64_MAX;
 
 static struct truth {
     uint32_t writes;

@@ -18,7 +18,7 @@
 #include "proto/base/mem.h"
 #include "runtime/keeper/logfile.h"
 
-#define MIB (UINT64_C(1) << 20)
+constexpr uint64_t MIB = UINT64_C(1) << 20;
 
 static struct retained_log *logs[RETENTION_LOGS_MAX + 10];
 static size_t n_logs;

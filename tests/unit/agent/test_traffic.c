@@ -19,8 +19,8 @@
 #include "proto/base/str.h"
 #include "proto/validate/route.h"
 
-#define NOW_MS INT64_C(1700000000000)
-#define DAY_MS INT64_C(86400000)
+constexpr int64_t NOW_MS = 1700000000000;
+constexpr int64_t DAY_MS = 86400000;
 #define SAMPLE "1700000000000 502 900 870 312 +1 -- 0.0.0.2 2001:db8::1 GET shop.test /a b"
 
 static uint32_t next_random(uint64_t *seed) {

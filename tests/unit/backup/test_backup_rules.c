@@ -16,7 +16,7 @@
 #include "scheduler/features/backups/state/backups.h"
 #include "scheduler/features/backups/state/data_snapshots.h"
 
-#define DAY_MS INT64_C(86400000)
+constexpr int64_t DAY_MS = 86400000;
 #define KEYS "AWS_ACCESS_KEY_ID=id\nAWS_SECRET_ACCESS_KEY=hidden\n"
 
 static int check(struct arena *a, const char *url, const char *credentials,

@@ -10,9 +10,9 @@
 #include "runtime/image/eviction.h"
 #include "runtime/image/image.h"
 
-#define HOUR INT64_C(3600000)
-#define NOW (1000 * HOUR)
-#define GIB (UINT64_C(1) << 30)
+constexpr int64_t HOUR = 3600000;
+constexpr int64_t NOW = 1000 * HOUR;
+constexpr uint64_t GIB = UINT64_C(1) << 30;
 
 #define expect_class(class, ...)                                                                   \
     assert_int_equal(image__classify_garbage(&(struct garbage_image){__VA_ARGS__}, NOW),           \

@@ -9,7 +9,7 @@
 #include "proto/bus/bus.h"
 #include "proto/identity/identity.h"
 
-#define STRANGER 0xc6336405u /* 198.51.100.5: each says that it is known to have it */
+constexpr uint32_t STRANGER = 0xc6336405; /* 198.51.100.5: each says that it is known to have it */
 
 /* Static: their threads go on when a check has failed. */
 struct fake_node {

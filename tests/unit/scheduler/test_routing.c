@@ -14,8 +14,8 @@
 #include "scheduler/state/persist/state_codec.h"
 #include "tenancy.h"
 
-#define NOW_MS INT64_C(1700000000000) /* of each entry */
-#define DAY_S INT64_C(86400)
+constexpr int64_t NOW_MS = 1700000000000; /* of each entry */
+constexpr int64_t DAY_S = 86400;
 
 /* HOST: NULL, it has no route. */
 static struct err up_with(struct fixture *f, char *tenant, char *app, char *host, bool of_labels) {

@@ -9,7 +9,7 @@
 #include "proto/base/str.h"
 #include "two_nodes.h"
 
-#define SHARED_ADDRESS 0xc0000207u /* 192.0.2.7 */
+constexpr uint32_t SHARED_ADDRESS = 0xc0000207; /* 192.0.2.7 */
 
 static const Orlop__NodeInfo *inspect(struct members *w, const char *node) {
     Orlop__NodeInspectRequest q = ORLOP__NODE_INSPECT_REQUEST__INIT;

@@ -32,7 +32,7 @@ enum {
     HTTP_RESPONSE_MAX = 128 << 20, /* one response; may evict queued output, even its own */
 };
 
-#define HTTP_SIZE_UNKNOWN UINT64_MAX
+constexpr uint64_t HTTP_SIZE_UNKNOWN = UINT64_MAX;
 
 struct http_server;
 struct http_request;

@@ -17,7 +17,7 @@
 #include "scheduler/state/rows.h"
 
 enum { ROUTING_BUDGET = 1 << 20, ROUTING_TEXT_MAX = 1024 };
-#define ROUTING_LAST_S INT64_C(253402300799) /* end of 9999, the last X.509 time */
+constexpr int64_t ROUTING_LAST_S = 253402300799; /* end of 9999, the last X.509 time */
 
 struct routing {
     Orlop__StoredRouting *m;

@@ -15,7 +15,7 @@
 #include "scheduler/state/rows.h"
 #include "scheduler/state/state_feature.h"
 
-#define DAY_MS INT64_C(86400000)
+constexpr int64_t DAY_MS = 86400000;
 enum { ROW_BUDGET = 1 << 20, SHARED_NAME_MAX = 1024 };
 
 static char copying[] = PREVIEW_COPYING, ready[] = PREVIEW_READY, removing[] = PREVIEW_REMOVING;
