@@ -18,7 +18,7 @@ struct kept_line {
     int64_t time_unix_ns;
     bool matches;
     size_t len, returned;
-    char text[];
+    char text[] __attribute__((counted_by(len)));
 };
 
 /* The fragments so far of a line that the reader has cut. */

@@ -33,7 +33,7 @@ struct batch {
     int64_t stream_end;      /* in flight: see log_tls_send */
     int64_t acknowledged_ms; /* monotonic, like all times here */
     size_t len;
-    char frames[];
+    char frames[] __attribute__((counted_by(len)));
 };
 
 struct connection {

@@ -8,10 +8,11 @@
 
 #include "mem.h"
 
+/* Clang needs the count declared before the pointer. */
 #define VEC(type)                                                                                  \
     struct {                                                                                       \
-        type *v;                                                                                   \
         size_t n, cap;                                                                             \
+        type *v __attribute__((counted_by(cap)));                                                  \
     } /* NOLINT(bugprone-macro-parentheses) */
 
 must_use int vec__grow(void *array_ptr, size_t *cap, size_t n, size_t size);

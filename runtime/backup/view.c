@@ -31,7 +31,7 @@ struct tree_view {
     int open_file;
     const char *app;
     size_t n;
-    struct view_tree trees[];
+    struct view_tree trees[] __attribute__((counted_by(n)));
 };
 
 static int compare_entry(const struct listing_entry *e, uint32_t parent, const char *name) {

@@ -17,7 +17,7 @@ struct frame {
     enum frame_kind kind;
     int64_t at_us;
     size_t len;
-    uint8_t data[];
+    uint8_t data[] __attribute__((counted_by(len)));
 };
 
 struct bus_stream {
