@@ -169,7 +169,7 @@ static void on_closed(void *ctx, const char *task) {
     core_task_event(&a->core, REC_EV_CLOSED, task);
 }
 
-static char *app_of(void *ctx, const char *id) {
+static const char *app_of(void *ctx, const char *id) {
     return core_app_of_task(&((const struct agent *) ctx)->core, id);
 }
 

@@ -16,8 +16,8 @@
 
 static void answer_version(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *) {
     Orlop__VersionAnswer a = ORLOP__VERSION_ANSWER__INIT;
-    a.version = (char *) (uintptr_t) ORLOP_VERSION;
-    a.role = (char *) (uintptr_t) "scheduler";
+    a.version = ORLOP_VERSION;
+    a.role = "scheduler";
     a.state_version = s->state.rules;
     bus_respond_pb(stream, &a.base);
 }

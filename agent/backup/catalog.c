@@ -364,7 +364,7 @@ static int test_images(struct backup_step *s, const struct strv *digests, struct
 }
 
 static int add_damaged_images_to_response(struct backup_step *s, const struct strv *damaged) {
-    char **copies = arena_alloc(&s->arena, (damaged->n + 1) * sizeof *copies);
+    const char **copies = arena_alloc(&s->arena, (damaged->n + 1) * sizeof *copies);
     for (size_t i = 0; copies && i < damaged->n; i++)
         copies[i] = arena_strdup(&s->arena, damaged->v[i]);
     if (s->arena.exhausted) return err_set(&s->err, -ENOMEM, "cannot list the damaged images");

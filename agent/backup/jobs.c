@@ -110,7 +110,8 @@ static void send_backup_progress(void *ctx) {
     struct backup_job *j = ctx;
     Orlop__NodeBackupResponse m = ORLOP__NODE_BACKUP_RESPONSE__INIT;
     m.bytes = j->progress_bytes;
-    auto_free char *error = m.message = atomic_exchange(&j->progress_error, NULL);
+    auto_free char *error = atomic_exchange(&j->progress_error, NULL);
+    m.message = error;
     if (j->stream && (m.bytes || error) && bus_send_pb(j->stream, &m.base) < 0) {
         /* the next report replaces it */
     }

@@ -14,7 +14,7 @@ void backup_use_password(struct backup_step *s, const char *password) {
     s->restic.key_id = "";
 }
 
-static int read_repository_id(struct backup_step *s, char **ret) {
+static int read_repository_id(struct backup_step *s, const char **ret) {
     int r = backup_run_restic(s, RESTIC_ARGS("cat", "config", "--no-lock", "--quiet"));
     if (r < 0) return r;
     json_auto_t *config = json_loads(buf_str(&s->output), 0, NULL);
@@ -24,20 +24,21 @@ static int read_repository_id(struct backup_step *s, char **ret) {
 /* Derived instead of random, so that a repeated setup adds no key: restic tries only 20. Guessing the
  * passphrase from it is no cheaper than from the repository's key file. */
 static int derive_node_password(struct backup_step *s, const char *passphrase,
-                                const char *repository_id, char **ret) {
+                                const char *repository_id, const char **ret) {
     enum { SCRYPT_N = 1 << 15, SCRYPT_R = 8, SCRYPT_P = 8, SCRYPT_MEMORY = 64 << 20 };
     struct snapstore_id key;
-    *ret = arena_alloc(&s->arena, SNAPSTORE_HEX_MAX);
-    if (!*ret || !EVP_PBE_scrypt(passphrase, strlen(passphrase), (const uint8_t *) repository_id,
-                                 strlen(repository_id), SCRYPT_N, SCRYPT_R, SCRYPT_P, SCRYPT_MEMORY,
-                                 key.v, sizeof key.v))
+    char *hex = arena_alloc(&s->arena, SNAPSTORE_HEX_MAX);
+    *ret = hex;
+    if (!hex || !EVP_PBE_scrypt(passphrase, strlen(passphrase), (const uint8_t *) repository_id,
+                                strlen(repository_id), SCRYPT_N, SCRYPT_R, SCRYPT_P, SCRYPT_MEMORY,
+                                key.v, sizeof key.v))
         return err_set(&s->err, -ENOMEM, "cannot derive the nodes' key");
-    snapstore_id_hex(&key, *ret);
+    snapstore_id_hex(&key, hex);
     return 0;
 }
 
 /* -EKEYREJECTED: PASSWORD has no key. `key list` locks the repository, which proves that we can write. */
-static int find_restic_key(struct backup_step *s, const char *password, char **ret_id) {
+static int find_restic_key(struct backup_step *s, const char *password, const char **ret_id) {
     const struct restic saved = s->restic;
     backup_use_password(s, password);
     int r = backup_run_restic(s, RESTIC_ARGS("key", "list", "--json"));
@@ -52,7 +53,7 @@ static int find_restic_key(struct backup_step *s, const char *password, char **r
 }
 
 static int ensure_restic_key(struct backup_step *s, const char *password, const char *user,
-                             char **ret_id) {
+                             const char **ret_id) {
     const struct restic_command add = {
         .args = RESTIC_ARGS("key", "add", "--user", user, "--new-password-file", "/dev/stdin"),
         .input = password};
@@ -75,7 +76,7 @@ static int ensure_node_key(struct backup_step *s, const char *passphrase,
 int backup_step_init(struct backup_step *s) {
     const Orlop__NodeBackupRequest *q = s->request;
     const char *passphrase = q->repository->passphrase;
-    char *id = NULL;
+    const char *id = NULL;
     backup_use_password(s, passphrase);
     int r = read_repository_id(s, &id);
     /* `init` refuses to overwrite a repository. */
@@ -91,7 +92,7 @@ int backup_step_init(struct backup_step *s) {
 
 int backup_step_add_node_key(struct backup_step *s) {
     const char *passphrase = s->request->repository->passphrase;
-    char *id = NULL, *key = NULL;
+    const char *id = NULL, *key = NULL;
     backup_use_password(s, passphrase);
     if (s->request->test_only) return find_restic_key(s, passphrase, &key);
     int r = read_repository_id(s, &id);
@@ -101,7 +102,7 @@ int backup_step_add_node_key(struct backup_step *s) {
 int backup_derive_node_password(struct backup_step *s) {
     const char *given = s->request->repository->passphrase;
     auto_passphrase struct passphrase parsed = {0};
-    char *id = NULL;
+    const char *id = NULL;
     passphrase_parse(given, strlen(given), &parsed);
     int r = read_repository_id(s, &id);
     return r < 0 ? r : derive_node_password(s, parsed.text, id, &s->response.node_password);
@@ -110,7 +111,7 @@ int backup_derive_node_password(struct backup_step *s) {
 /* The keyring goes first, so that a passphrase that opens the repository also opens its catalogs. */
 int backup_step_add_keys(struct backup_step *s) {
     const Orlop__NodeBackupRequest *q = s->request;
-    char *id = NULL, *key = NULL;
+    const char *id = NULL, *key = NULL;
     int r = backup_require_owner(s, q->last_attempt);
     if (r == 0) r = backup_step_check_and_unlock(s);
     if (r == 0 && !str_eq(q->new_passphrase, q->repository->passphrase))
@@ -121,7 +122,7 @@ int backup_step_add_keys(struct backup_step *s) {
 }
 
 static int remove_restic_keys(struct backup_step *s, const char *password) {
-    char *key = NULL;
+    const char *key = NULL;
     for (int i = 0; i < RESTIC_KEYS_TRIED; i++) {
         int r = find_restic_key(s, password, &key);
         if (r < 0) return r == -EKEYREJECTED ? 0 : r;
@@ -134,7 +135,7 @@ static int remove_restic_keys(struct backup_step *s, const char *password) {
 int backup_step_remove_keys(struct backup_step *s) {
     const Orlop__NodeBackupRequest *q = s->request;
     auto_strv struct strv earlier = {0};
-    char *id = NULL, *node_password = NULL;
+    const char *id = NULL, *node_password = NULL;
     int r = backup_require_owner(s, q->last_attempt);
     if (r == 0) r = backup_keyring_read(s, &earlier);
     if (r == 0) r = read_repository_id(s, &id);

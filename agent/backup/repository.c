@@ -26,7 +26,7 @@ int backup_restic_dump(struct backup_step *s, const char *id, const char *file) 
 }
 
 int backup_copy_json_string(struct backup_step *s, const json_t *object, const char *key,
-                            char **ret) {
+                            const char **ret) {
     const char *text = json_string_value(json_object_get(object, key));
     if (str_empty(text)) return err_say(&s->err, -EBADMSG, "restic's output has no \"%s\"", key);
     *ret = arena_strdup(&s->arena, text);

@@ -40,7 +40,7 @@ must_use int backup_require_owner(struct backup_step *s, uint64_t newest);
 must_use int backup_restic_dump(struct backup_step *s, const char *id, const char *file);
 /* Copies a string from restic's JSON into `arena`. */
 must_use int backup_copy_json_string(struct backup_step *s, const struct json_t *object,
-                                     const char *key, char **ret);
+                                     const char *key, const char **ret);
 /* Runs restic with its standard output in `output`. */
 must_use int backup_run_restic(struct backup_step *s, const char *const *args);
 /* Runs `restic backup --json`, and puts the new snapshot into the response. */

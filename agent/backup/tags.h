@@ -22,7 +22,7 @@
 
 struct backup_claim {
     uint64_t generation;
-    char *owner;
+    const char *owner;
     uint64_t adopts; /* the backups up to this number become the owner's */
     bool adopts_untagged;
 };
@@ -33,7 +33,7 @@ struct backup_index {
     Orlop__BackupInfo **duplicates; /* further snapshots of those catalogs, which a repair leaves */
     Orlop__BackupDataSnapshot **data;
     struct backup_claim *claims;
-    char **keyrings; /* restic's IDs */
+    const char **keyrings; /* restic's IDs */
     size_t n_catalogs, n_duplicates, n_data, n_claims, n_keyrings;
 };
 

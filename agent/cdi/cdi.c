@@ -277,8 +277,8 @@ static int fill_report(struct registry *g, struct arena *a, Orlop__Inventory *re
     int r = list_devices(g, &all);
     if (r < 0) return r;
     str_make_printable(g->bad.text, "");
-    char **devices = arena_copy_words(a, all.v, all.n), *error = arena_strdup(a, g->bad.text);
-    char **aliases = arena_alloc(a, (all.n + 1) * sizeof *aliases);
+    const char **devices = arena_copy_words(a, all.v, all.n), *error = arena_strdup(a, g->bad.text);
+    const char **aliases = arena_alloc(a, (all.n + 1) * sizeof *aliases);
     if (!devices || !aliases || !error) return -ENOMEM;
     for (size_t i = 0; i < all.n; i++) {
         if (is_device_alias(&all, all.v[i]))

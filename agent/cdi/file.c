@@ -52,14 +52,14 @@ static int number(json_t *obj, const char *key, uint32_t max, uint32_t *ret, str
 }
 
 /* Strings, with a NULL behind the last. */
-static int texts(struct arena *a, json_t *obj, const char *key, size_t max, char ***ret,
+static int texts(struct arena *a, json_t *obj, const char *key, size_t max, const char ***ret,
                  size_t *ret_n, struct err *err) {
     json_t *list = NULL;
     int r = image__json_array(obj, key, &list, err);
     size_t n = json_array_size(list);
     if (r < 0) return r;
     if (n > max) return err_say(err, -EINVAL, "\"%s\" has more than %zu entries", key, max);
-    char **v = arena_alloc(a, (n + 1) * sizeof *v);
+    const char **v = arena_alloc(a, (n + 1) * sizeof *v);
     for (size_t i = 0; v && i < n; i++) {
         const char *s = json_string_value(json_array_get(list, i));
         if (!s) return err_say(err, -EINVAL, "\"%s\" must be a list of strings", key);
@@ -128,7 +128,7 @@ static int add_mount(json_t *o, struct arena *a, struct cdi_edits *e, struct err
     static const char *const keys[] = {"hostPath", "containerPath", "type", "options", NULL};
     struct cdi_mount m = {0};
     const char *type = "";
-    char **options = NULL;
+    const char **options = NULL;
     size_t n = 0;
     int r = only(o, keys, err);
     if (r == 0) r = path(a, o, "hostPath", "", &m.source, err);

@@ -116,10 +116,9 @@ void core_entry_event(struct core *c, enum rec_event_kind kind, const struct rec
                    .kind = kind, .task = e->task, .attempt = e->attempt, .list = e, .n_list = 1});
 }
 
-char *core_app_of_task(const struct core *c, const char *id) {
-    static char none[] = "";
+const char *core_app_of_task(const struct core *c, const char *id) {
     const struct task *t = rec_task(&c->rec, id);
-    return t && t->st ? t->st->spec->app : none;
+    return t && t->st ? t->st->spec->app : "";
 }
 
 struct queued {

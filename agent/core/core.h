@@ -80,7 +80,7 @@ void core_task_event(struct core *c, enum rec_event_kind kind, const char *task)
 void core_entry_event(struct core *c, enum rec_event_kind kind, const struct rec_entry *e);
 
 /* Returns task ID's app as "<tenant>@<app>", or "" if unknown. Valid until control returns to the loop. */
-char *core_app_of_task(const struct core *c, const char *id);
+const char *core_app_of_task(const struct core *c, const char *id);
 
 /* Calls RUN(CTX) in the pool, then AFTER(CTX) on the loop. The job counts in `jobs` until AFTER is called. OF is the
  * full name of the app or volume to charge, or "". AFTER may be NULL. */

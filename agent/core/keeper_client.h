@@ -41,7 +41,7 @@ struct klink_ops {
     void (*exited)(void *ctx, const Orlop__SandboxEntry *e);
     void (*closed)(void *ctx, const char *task);
     /* The app of TASK, with its tenant; borrowed until return. */
-    char *(*app)(void *ctx, const char *task);
+    const char *(*app)(void *ctx, const char *task);
     /* May rewrite E, which has N_FDS descriptors. Returns 0 to send E unchanged, 1 to send *RET. */
     int (*way)(void *ctx, const Orlop__KeeperExec *e, size_t n_fds, struct klink_way *ret);
 };

@@ -24,8 +24,8 @@ must_use int agent_dns_new(uv_loop_t *loop, const char *resolv_conf, const char 
 
 /* The task at an address, borrowed until the next event. */
 struct agent_dns_task {
-    const char *app;      /* "<tenant>@<app>" */
-    char *const *servers; /* its `dns:` servers; empty: the host's */
+    const char *app;            /* "<tenant>@<app>" */
+    const char *const *servers; /* its `dns:` servers; empty: the host's */
     size_t n_servers;
     struct dns_filter *filter; /* filter.h; must outlive the server. NULL: forward every query */
 };

@@ -32,7 +32,7 @@ struct dns_requester {
     uint32_t address;
     const char *app; /* "<tenant>@<app>"; "": not known */
     bool by_tcp;
-    char *const *servers;
+    const char *const *servers;
     size_t n_servers;
 };
 

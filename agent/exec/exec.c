@@ -106,7 +106,7 @@ static const struct klink_exec_ops klink_ops = {
 
 /* Adds the request's environment variables to the task's, overriding duplicates. */
 static int merge_env(struct arena *a, Orlop__KeeperExec *e, const Orlop__ExecRequest *req) {
-    char **all = arena_alloc(a, (e->n_env + req->n_env + 1) * sizeof *all);
+    const char **all = arena_alloc(a, (e->n_env + req->n_env + 1) * sizeof *all);
     if (!all) return -ENOMEM;
     for (size_t i = 0; i < e->n_env; i++) all[i] = e->env[i];
     for (size_t i = 0; i < req->n_env; i++) all[e->n_env++] = req->env[i];

@@ -117,10 +117,10 @@ static void on_closed(void *ctx, int status, int32_t wait_status, const struct e
 static const struct klink_exec_ops exec_ops = {.closed = on_closed};
 
 /* The service's variables, then the hook's: of two the later one counts. */
-static char **env_of(struct arena *a, const struct spec_merged *m, const Orlop__Hook *hook,
-                     size_t *ret_n) {
+static const char **env_of(struct arena *a, const struct spec_merged *m, const Orlop__Hook *hook,
+                           size_t *ret_n) {
     size_t n = m->n_env;
-    char **env = arena_alloc(a, (n + hook->n_environment + 1) * sizeof *env);
+    const char **env = arena_alloc(a, (n + hook->n_environment + 1) * sizeof *env);
     if (!env) return NULL;
     if (n) memcpy(env, m->env, n * sizeof *env);
     for (size_t i = 0; i < hook->n_environment; i++) {

@@ -137,7 +137,7 @@ void daemon_probes_add_to_status(const struct daemon_probes *p, const struct tas
                                  Orlop__TaskStatus *status) {
     for (size_t i = 0; i < array_len(p->daemons); i++) {
         if (!p->daemons[i].failed || !task_needs_daemon(t, &p->daemons[i])) continue;
-        if (!*status->reason) status->reason = (char *) (uintptr_t) daemon_defs[i].fault;
+        if (!*status->reason) status->reason = daemon_defs[i].fault;
         if (!daemon_defs[i].only_for_ports) status->unmonitored = true;
     }
 }

@@ -63,14 +63,14 @@ static void find_missing_programs(void *ctx) {
     Orlop__ProgramsResponse *r = &q->response;
     orlop__programs_response__init(r);
     r->missing = q->list;
-    r->package_manager = (char *) (uintptr_t) package_manager_name(package_manager_find(""));
+    r->package_manager = package_manager_name(package_manager_find(""));
     for (size_t i = 0; host_programs[i].name && !q->call.cancelled; i++) {
         const struct host_program *p = &host_programs[i];
         if (!is_needed_for_feature(p, q->request->feature) ||
             !host_program_is_missing(&this_host, p, q->versions[i]))
             continue;
         orlop__missing_program__init(&q->missing[i]);
-        q->missing[i].name = (char *) (uintptr_t) p->name;
+        q->missing[i].name = p->name;
         q->missing[i].version = q->versions[i];
         r->missing[r->n_missing++] = &q->missing[i];
     }

@@ -111,7 +111,7 @@ static void on_tunnel_closed(void *ctx, const struct err *err) {
 /* REQUEST becomes its standard input. */
 static int spawn_builder(struct paths *p, int request, int channel, pid_t *ret, struct err *err) {
     char path[PROGRAM_PATH_MAX];
-    char *argv[] = {
+    const char *argv[] = {
         (char[]){"orlop"}, (char[]){"build"}, (char[]){"--as-builder"}, p->state, p->run, NULL};
     const struct program_fd fds[] = {{request, STDIN_FILENO}, {channel, HELPER_CONTROL}};
     int r = program_find(argv[0], "../../bin", path, err);

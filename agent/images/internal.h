@@ -137,7 +137,8 @@ bool agent_images__has_send_slot(const struct agent_images *a, const char *to);
 #define AGENT_IMAGES_BY_SCHEDULER "(scheduler)"
 void agent_images__send(struct agent_images *a, struct bus_stream *s, const char *to,
                         const char *digest, const Orlop__ImageTake *take);
-void agent_images__save(struct agent_images *a, struct bus_stream *s, char *const *names, size_t n);
+void agent_images__save(struct agent_images *a, struct bus_stream *s, const char *const *names,
+                        size_t n);
 
 void agent_images__push(struct agent_images *a, struct bus_stream *s,
                         const Orlop__ImagePushRequest *m);

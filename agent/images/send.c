@@ -242,7 +242,7 @@ void agent_images__send(struct agent_images *a, struct bus_stream *stream, const
     queue_read(s);
 }
 
-void agent_images__save(struct agent_images *a, struct bus_stream *stream, char *const *names,
+void agent_images__save(struct agent_images *a, struct bus_stream *stream, const char *const *names,
                         size_t n) {
     struct sending *s = sending_new(a, stream, "");
     int r = 0;

@@ -128,7 +128,7 @@ struct response {
 static void add_usage_to_response(struct response *x, size_t i, enum type t,
                                   const struct disk_usage *u) {
     orlop__state_usage__part__init(&x->parts[i]);
-    x->parts[i].type = (char *) (uintptr_t) type_names[t];
+    x->parts[i].type = type_names[t];
     x->parts[i].bytes = u->bytes;
     x->parts[i].inodes = u->inodes;
     x->list[i] = &x->parts[i];
@@ -137,7 +137,7 @@ static void add_usage_to_response(struct response *x, size_t i, enum type t,
 
 /* --- apps --- */
 
-static int track_items(struct map *items, char *const *names, size_t n, struct arena *a) {
+static int track_items(struct map *items, const char *const *names, size_t n, struct arena *a) {
     for (size_t i = 0; i < n; i++) {
         uint64_t *bytes = arena_alloc(a, TYPES * sizeof *bytes);
         if (!bytes || map_set(items, names[i], memset(bytes, 0, TYPES * sizeof *bytes)) < 0)
@@ -155,7 +155,7 @@ static int track_apps(struct survey *s, const Orlop__ImageUsageRequest *q, struc
     return r;
 }
 
-static void add_items(Orlop__AppDiskUsage *to, const struct map *items, char *const *names,
+static void add_items(Orlop__AppDiskUsage *to, const struct map *items, const char *const *names,
                       size_t n) {
     for (size_t i = 0; i < n; i++) {
         const uint64_t *bytes = map_get(items, names[i]);

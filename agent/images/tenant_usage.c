@@ -29,7 +29,7 @@ static Orlop__ImageUse *build_report(const struct map *tenants, struct arena *a)
         orlop__image_use__of__init(of);
         of->bytes = *(const uint64_t *) bytes;
         if (!(of->tenant = arena_strdup(a, tenant))) return NULL;
-        of->tenant[strcspn(tenant, "@")] = 0;
+        str_writable(of->tenant)[strcspn(tenant, "@")] = 0;
     }
     return m;
 }

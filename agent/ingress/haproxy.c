@@ -221,7 +221,7 @@ static int create_output_memfd(void) {
 static int spawn_proxy(struct haproxy *h, char *path, const struct config *c, int output,
                        struct err *err) {
     static char foreground[] = "-db", in[] = "-C", from[] = "-f", file[] = CONFIG_FILE;
-    char *argv[] = {path, foreground, in, h->dir, from, file, NULL};
+    const char *argv[] = {path, foreground, in, h->dir, from, file, NULL};
     auto_fd int null = open("/dev/null", O_RDONLY | O_CLOEXEC);
     if (null < 0) return err_set(err, -errno, "cannot open /dev/null");
     struct program_fd fds[4 + CONFIG_LISTENERS] = {

@@ -21,7 +21,7 @@ static void put_if_set(struct buf *out, const char *name, const char *value) {
     if (*value) PUT(out, name, "%s", value);
 }
 
-static void put_list(struct buf *out, const char *name, char *const *values, size_t n) {
+static void put_list(struct buf *out, const char *name, const char *const *values, size_t n) {
     for (size_t i = 0; i < n; i++) PUT(out, name, "%s", values[i]);
 }
 
@@ -33,7 +33,8 @@ static void put_cidr_bound(struct buf *out, const struct cidr *range, bool last)
     }
 }
 
-static void put_cidr_ranges(struct buf *out, const char *name, char *const *ranges, size_t n) {
+static void put_cidr_ranges(struct buf *out, const char *name, const char *const *ranges,
+                            size_t n) {
     for (size_t i = 0; i < n; i++) {
         struct cidr range;
         buf_add(out, name, strlen(name) + 1);
@@ -111,7 +112,8 @@ static void put_regex_options(struct buf *out, const Orlop__RouteOptions *o) {
                   o->rewrite_rules[i]->replacement);
 }
 
-static void put_comma_separated(struct buf *out, const char *name, char *const *values, size_t n) {
+static void put_comma_separated(struct buf *out, const char *name, const char *const *values,
+                                size_t n) {
     if (n) buf_add(out, name, strlen(name) + 1);
     for (size_t i = 0; i < n; i++) {
         buf_puts(out, values[i]);

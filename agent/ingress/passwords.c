@@ -40,7 +40,6 @@ bool passwords_verifier_is_running(const struct haproxy *h) {
 }
 
 int passwords_ensure_verifier(const struct haproxy *h, struct err *err) {
-    static char role[] = "passwords";
     char path[PROGRAM_PATH_MAX];
     struct sockaddr_un a;
     pid_t pid;
@@ -53,7 +52,7 @@ int passwords_ensure_verifier(const struct haproxy *h, struct err *err) {
     const struct program_fd fds[] = {{fd, LISTENER_FD}, {h->pidfd, HAPROXY_PIDFD}};
     int r = program_find("orlop-daemon", ".", path, err);
     if (r < 0) return r;
-    r = program_spawn(path, (char *[]){path, role, NULL}, fds, 2, true, &pid);
+    r = program_spawn(path, (const char *[]){path, "passwords", NULL}, fds, 2, true, &pid);
     if (r < 0) return err_set(err, r, "cannot start %s", path);
     if (program_wait(pid) == 0) return 0;
     return err_say(err, -ECHILD,

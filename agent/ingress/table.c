@@ -114,7 +114,7 @@ static int table_add_certificate(struct route_table *t, const Orlop__ViewRouteNa
     return map_set(&t->certificates, route->host, c);
 }
 
-static int table_add_cidr_ranges(struct map *map, char *const *ranges, size_t n) {
+static int table_add_cidr_ranges(struct map *map, const char *const *ranges, size_t n) {
     static char yes[] = "1";
     int e = 0;
     if (route_check_ip_ranges(ranges, n, NULL) < 0) return 0;
@@ -132,7 +132,7 @@ static int table_add_settings(struct route_table *t, const Orlop__ViewProxy *p) 
                                   p->n_proxy_protocol);
     if (e || !acme_is_token(p->thumbprint) || (*token && !acme_is_token(token))) return e;
     snprintf(path, sizeof path, TABLE_CHALLENGE_PATH "%s%s", token, *token ? "/" : "");
-    return map_set(&t->maps[TABLE_CHALLENGES], path, p->thumbprint);
+    return map_set(&t->maps[TABLE_CHALLENGES], path, str_writable(p->thumbprint));
 }
 
 static int table_add_service(struct route_table *t, const Orlop__ViewService *s,

@@ -31,7 +31,8 @@ struct retained_log *retained_log_new(const char *task, const Orlop__RetainedLog
     p->log.info = &p->info;
     p->info = *info;
     p->info.base.n_unknown_fields = 0;
-    char **texts[] = {&p->info.app, &p->info.service, &p->info.name}, *at = p->text;
+    const char **texts[] = {&p->info.app, &p->info.service, &p->info.name};
+    char *at = p->text;
     for (size_t i = 0; i < array_len(texts); i++) {
         size_t size = strlen(*texts[i]) + 1;
         *texts[i] = memcpy(at, *texts[i], size);

@@ -393,7 +393,7 @@ Orlop__SyslogReport *syslog_forward_report(struct syslog_forward *f) {
     f->report.sent_lines = f->sent_lines;
     f->report.dropped_lines = f->drops.lines;
     f->report.dropped_more = f->drops.more;
-    f->report.error = (char *) (uintptr_t) error;
+    f->report.error = error;
     return &f->report;
 }
 

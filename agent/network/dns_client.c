@@ -160,7 +160,7 @@ static bool egress_allows_dns_server(const Orlop__TaskSpec *task, const struct m
 
 size_t dns_client_allowed_servers(const Orlop__TaskSpec *task, const struct map *networks,
                                   const struct pools *pools,
-                                  char *ret[static CHECK_NAMESERVERS_MAX]) {
+                                  const char *ret[static CHECK_NAMESERVERS_MAX]) {
     const Orlop__Service *s = task->spec;
     uint32_t address;
     size_t n = 0;

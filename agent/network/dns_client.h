@@ -19,7 +19,7 @@ const Orlop__TaskSpec *dns_client_find_task_by_address(const struct map *tasks, 
  * TASK. */
 size_t dns_client_allowed_servers(const Orlop__TaskSpec *task, const struct map *networks,
                                   const struct pools *pools,
-                                  char *ret[static CHECK_NAMESERVERS_MAX]);
+                                  const char *ret[static CHECK_NAMESERVERS_MAX]);
 
 /* Applies TASK's egress policies to a query for an external name. */
 enum dns_access dns_client_check_egress_policy(const Orlop__TaskSpec *task,

@@ -87,7 +87,7 @@ static void run_firewall_tool(struct command *c, enum firewall_tool tool, const 
         [FIREWALL_FIREWALLD] = {{"firewall-cmd"}, {"--zone=trusted"}},
     };
     char path[64], output[160], arguments[3][64];
-    char *argv[5] = {path};
+    const char *argv[5] = {path};
     size_t n = 0;
     for (; n < 3 && tools[tool].arguments[n]; n++)
         snprintf(arguments[n], sizeof arguments[n], "%s", tools[tool].arguments[n]);

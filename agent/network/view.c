@@ -46,9 +46,9 @@ struct aview {
     unsigned names_failed;                              /* so many times, one after another */
     struct pools pools; /* as RUN/pools has them, once that is noted */
     bool pools_noted;
-    char plain[256];                      /* machines to which nothing is encrypted */
-    char *servers[CHECK_NAMESERVERS_MAX]; /* of the task that asks */
-    struct map askers;                    /* dns_client_find_task_by_address's */
+    char plain[256];                            /* machines to which nothing is encrypted */
+    const char *servers[CHECK_NAMESERVERS_MAX]; /* of the task that asks */
+    struct map askers;                          /* dns_client_find_task_by_address's */
 
     /* On its way to the kernel: the network's thread has these until `applied`. */
     struct net_thread_job job;
@@ -318,7 +318,7 @@ size_t aview_taken_ports(const struct aview *v, Orlop__TakenPort ret[static PORT
 
 /* ---- tenants with all the connections that they may have ---- */
 
-static char *tenant_name_of(const struct aview *v, uint32_t owner) {
+static const char *tenant_name_of(const struct aview *v, uint32_t owner) {
     const char *key;
     void *value;
     for (size_t i = 0; map_next(astore_networks(v->core->store), &i, &key, &value);) {
@@ -337,7 +337,7 @@ static void crowd_found(struct net_thread_job *j) {
     container_of(j, struct aview, crowd_job)->crowd_busy = false;
 }
 
-size_t aview_crowded(struct aview *v, char *ret[static NET_CROWDED_MAX]) {
+size_t aview_crowded(struct aview *v, const char *ret[static NET_CROWDED_MAX]) {
     size_t n = 0;
     int64_t now = clock_mono_ms();
     if (v->crowd_busy) return 0;

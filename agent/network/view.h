@@ -27,7 +27,7 @@ void aview_ports_answered(struct aview *v);
 uint64_t aview_applied_idx(const struct aview *v); /* 0 = none in this process yet */
 size_t aview_taken_ports(const struct aview *v, Orlop__TakenPort ret[static PORTS_REPORTED_MAX]);
 /* Lists tenants that recently hit their connection limit, once a minute. Valid until the view changes. */
-size_t aview_crowded(struct aview *v, char *ret[static NET_CROWDED_MAX]);
+size_t aview_crowded(struct aview *v, const char *ret[static NET_CROWDED_MAX]);
 /* Sets H->egress_denials, H->path_faults and H->ipv4_only, which are valid until the next event. */
 void aview_report(struct aview *v, Orlop__Heartbeat *h);
 /* True if any network interface of the container SANDBOX still exists. */

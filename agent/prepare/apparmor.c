@@ -55,9 +55,9 @@ static enum profile_state profile_state(const char *name) {
 }
 
 static int load_profile_with_parser(struct err *err) {
-    static char replace[] = "--replace", no_cache[] = "--skip-cache";
+    static const char replace[] = "--replace", no_cache[] = "--skip-cache";
     char path[PROGRAM_PATH_MAX], output[256] = "";
-    char *const argv[] = {path, replace, no_cache, NULL};
+    const char *const argv[] = {path, replace, no_cache, NULL};
     int r = program_in_path("apparmor_parser", path);
     if (r == 0) r = program_run(path, argv, profile_text, PARSER_TIMEOUT_MS, output, sizeof output);
     if (r == 0) return 0;
@@ -84,11 +84,10 @@ void apparmor_load_default(const struct paths *paths) {
     pthread_mutex_unlock(&lock);
 }
 
-char *apparmor_profile_of(const char *app, const Orlop__Service *s) {
+const char *apparmor_profile_of(const char *app, const Orlop__Service *s) {
     static char name[] = PROFILE;
-    static char none[] = "";
     if (str_eq(s->apparmor, DOCKER_PROFILE) && profile_state(DOCKER_PROFILE) != LOADED)
-        return profile_state(PROFILE) == LOADED ? name : none;
+        return profile_state(PROFILE) == LOADED ? name : "";
     /* The profiles of host processes accept signals and tracing only from unconfined peers. */
     bool exempt = s->privileged || str_eq(s->pid_mode, "host") || microvm_wanted(s) ||
                   (s->apparmor_unconfined && !tenant_of(app).set);

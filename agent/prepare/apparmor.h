@@ -12,7 +12,7 @@
  * start without it. */
 void apparmor_load_default(const struct paths *paths);
 /* The profile for the processes of APP's service S; "": none. Borrowed from S, or static. */
-char *apparmor_profile_of(const char *app, const Orlop__Service *s);
+const char *apparmor_profile_of(const char *app, const Orlop__Service *s);
 /* Fails if a container that asks for the profile NAME would not start. */
 must_use int apparmor_check_profile_loaded(const char *name, struct err *err);
 /* Whether a container's program runs under the default profile. IS_INIT: PID is Orlop's init, which has none. */

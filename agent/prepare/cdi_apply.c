@@ -22,7 +22,7 @@ static bool same_name(const char *a, const char *b) {
 /* They win over the service's and the image's. */
 static int add_variables(const struct cdi_edits *e, struct prepared *out, struct err *err) {
     Orlop__SandboxSpec *s = &out->spec;
-    char **env = arena_alloc(&out->arena, (s->n_env + e->n_env + 1) * sizeof *env);
+    const char **env = arena_alloc(&out->arena, (s->n_env + e->n_env + 1) * sizeof *env);
     if (!env) return err_set(err, -ENOMEM, "cannot build the container's environment");
     for (size_t i = 0; i < s->n_env; i++) env[i] = s->env[i];
     for (size_t i = 0; i < e->n_env; i++) {
@@ -47,14 +47,14 @@ static int add_groups(const struct cdi_edits *e, struct prepared *out, struct er
     return 0;
 }
 
-static size_t bytes_of(char *const *v, size_t n) {
+static size_t bytes_of(const char *const *v, size_t n) {
     size_t bytes = 0;
     for (size_t i = 0; i < n; i++) bytes += strlen(v[i]);
     return bytes;
 }
 
 /* JSON cannot hold what is no UTF-8: hooks do without it. */
-static json_t *list(char *const *v, size_t n) {
+static json_t *list(const char *const *v, size_t n) {
     json_t *l = json_array();
     for (size_t i = 0; l && i < n; i++) (void) json_array_append_new(l, json_string(v[i]));
     return l;

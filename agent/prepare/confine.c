@@ -11,9 +11,8 @@
 
 /* Privileged is all that this machine can give, less what the service itself drops. */
 int confine_caps(const Orlop__Service *s, uint64_t *ret, struct err *err) {
-    static char all[] = "ALL";
-    char *every[] = {all};
-    char *const *add = s->privileged ? every : s->cap_add;
+    const char *every[] = {"ALL"};
+    const char *const *add = s->privileged ? every : s->cap_add;
     return prepare_caps(add, s->privileged ? 1 : s->n_cap_add, s->cap_drop, s->n_cap_drop, ret,
                         err);
 }

@@ -9,7 +9,7 @@
 #include "proto/base/mem.h"
 
 struct variable {
-    char *text;
+    const char *text;
     size_t name_len, index;
 };
 
@@ -24,7 +24,7 @@ static int by_name_and_index(const void *x, const void *y) {
     return names ? names : (a->index > b->index) - (a->index < b->index);
 }
 
-int env_unique(char **env, size_t *n) {
+int env_unique(const char **env, size_t *n) {
     if (*n == 0) return 0;
     auto_free struct variable *v = mem_array(*n, sizeof *v);
     if (!v) return -ENOMEM;

@@ -8,6 +8,6 @@
 #include "proto/base/err.h"
 
 /* Keeps each name's last value at its first position, updates *N and clears freed slots. Fails with -ENOMEM. */
-must_use int env_unique(char **env, size_t *n);
+must_use int env_unique(const char **env, size_t *n);
 
 #endif

@@ -48,7 +48,7 @@ void etc_hosts(const struct prepare_input *in, const char *hostname, struct buf 
     if (in->network_of) put_extra(in->network_of->spec, n, b);
 }
 
-static void put_words(const char *word, char *const *list, size_t n, struct buf *b) {
+static void put_words(const char *word, const char *const *list, size_t n, struct buf *b) {
     for (size_t i = 0; i < n; i++) buf_printf(b, "%s%s", i ? " " : word, list[i]);
     if (n) buf_puts(b, "\n");
 }

@@ -304,13 +304,12 @@ static int add_boot_files(struct microvm *vm, struct strv *files, struct err *er
 
 /* Copies the sandbox spec for the guest, without the host-only fields. */
 static int add_guest_container_spec(struct microvm *vm, struct err *err) {
-    static char nothing[] = "";
     const Orlop__OneOff *of = vm->in->task->spec->oneoff;
     Orlop__SandboxSpec *w = arena_alloc(&vm->out->arena, sizeof *w);
     if (!w) return out_of_memory_error(err);
     *w = vm->out->spec;
     w->fd_root = w->fd_seccomp = -1;
-    w->cgroup = nothing;
+    w->cgroup = "";
     w->log = NULL;
     w->lease = false;
     w->lease_extra_ms = 0;

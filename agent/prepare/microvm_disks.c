@@ -93,13 +93,13 @@ static uint64_t inode_count(uint64_t bytes) {
 /* Small disks get mke2fs's default journal and block size, because it rejects a journal that takes half the disk.
  * Others get blocks that still suit them after they have grown. */
 static int make_file_system(char *path, uint64_t bytes, struct err *err) {
-    static char name[] = "mke2fs", quiet[] = "-qF", type[] = "-text4", reserved[] = "-m0",
-                journal[] = "-Jsize=16", blocks[] = "-b4096", extended[] = "-E",
-                empty[] = "nodiscard,assume_storage_prezeroed=1";
+    static const char name[] = "mke2fs", quiet[] = "-qF", type[] = "-text4", reserved[] = "-m0",
+                      journal[] = "-Jsize=16", blocks[] = "-b4096", extended[] = "-E",
+                      empty[] = "nodiscard,assume_storage_prezeroed=1";
     char program[] = "/sbin/mke2fs", output[ERR_TEXT_MAX] = "", inodes[24];
     const bool small = bytes < SMALL_DISK_BYTES;
     snprintf(inodes, sizeof inodes, "-N%llu", (unsigned long long) inode_count(bytes));
-    char *argv[] = {
+    const char *argv[] = {
         name,     quiet, type, reserved, inodes, small ? quiet : journal, small ? quiet : blocks,
         extended, empty, path, NULL};
     int r = program_run(program, argv, "", MKFS_TIMEOUT_MS, output, sizeof output);
@@ -248,9 +248,8 @@ static int add_writable_disk(struct microvm *vm, const char *path, uint64_t byte
 
 static int add_image_disk(struct microvm *vm, const char *digest, int root, Orlop__GuestDisk *d,
                           struct err *err) {
-    static char erofs[] = "erofs";
     struct stat st;
-    d->file_system = erofs;
+    d->file_system = "erofs";
     d->read_only = true;
     const Orlop__TaskSpec *task = vm->in->task;
     char tenant[TENANT_FULL_MAX];
@@ -267,14 +266,13 @@ static int add_image_disk(struct microvm *vm, const char *digest, int root, Orlo
 }
 
 int microvm_add_root_disks(struct microvm *vm, int root, struct err *err) {
-    static char ext4[] = "ext4";
     const Orlop__Resources *r = vm->in->task->spec->resources;
     uint64_t bytes = r && r->root_bytes ? r->root_bytes : MICROVM_UNLIMITED_BYTES;
     char path[DISK_PATH_MAX];
     Orlop__GuestDisk image = ORLOP__GUEST_DISK__INIT, own = ORLOP__GUEST_DISK__INIT;
     image.use = ORLOP__GUEST_DISK__USE__ROOT;
     own.use = ORLOP__GUEST_DISK__USE__ROOT_WRITES;
-    own.file_system = ext4;
+    own.file_system = "ext4";
     int e = add_image_disk(vm, vm->out->images.v[0], root, &image, err);
     if (e < 0) return e;
     snprintf(path, sizeof path, "%s/" PREPARE_ROOT, vm->task_dir);
@@ -303,7 +301,7 @@ int microvm_add_image(struct microvm *vm, const char *digest, int root, const Or
 }
 
 int microvm_add_bind(struct microvm *vm, const Orlop__Mount *m, struct err *err) {
-    static char erofs[] = "erofs", entry[] = MOUNT_DISK_ENTRY;
+    static const char erofs[] = "erofs", entry[] = MOUNT_DISK_ENTRY;
     struct prepared *out = vm->out;
     if (!m->read_only || *m->source != '/')
         return err_say(err, -EINVAL, "a micro-VM's bind mounts must be read-only and absolute");
@@ -416,11 +414,10 @@ static bool is_volume_of_another_app(const Orlop__TaskSpec *task, const Orlop__M
 
 int microvm_add_volume(struct microvm *vm, const char *dir, const Orlop__Mount *m,
                        struct err *err) {
-    static char ext4[] = "ext4";
     char path[DISK_PATH_MAX];
     Orlop__GuestDisk d;
     init_guest_disk(&d, m);
-    d.file_system = ext4;
+    d.file_system = "ext4";
     int r = volumes_make_disk(dir, *m->source ? vm->in->task->app : "", path, err);
     if (r < 0) return r;
     if (is_volume_of_another_app(vm->in->task, m, dir) && is_missing(path))

@@ -101,7 +101,7 @@ static int set_seccomp_filter(struct microvm *vm, Orlop__SandboxSpec *s, struct 
 
 static int set_jail_command_and_user(const struct microvm *vm, Orlop__SandboxSpec *s,
                                      struct err *err) {
-    static char program[] = VM_PROGRAM, name[] = "microvm", *argv[] = {program, NULL};
+    static const char name[] = "microvm", *argv[] = {VM_PROGRAM, NULL};
     const Orlop__SandboxSpec *w = vm->start.spec;
     char user[USER_LEN];
     snprintf(user, sizeof user, "%u:%u", vm->user, vm->user);
@@ -133,13 +133,12 @@ static int copy_links_as_taps(const struct microvm *vm, Orlop__SandboxSpec *s, s
 }
 
 static int add_kvm(const struct microvm *vm, Orlop__SandboxSpec *s, struct err *err) {
-    static char path[] = "/dev/kvm";
     if (vm->order.emulated) return 0;
     Orlop__SandboxDevice *d = arena_alloc(&vm->out->arena, sizeof *d);
     s->devices = arena_alloc(&vm->out->arena, sizeof *s->devices);
     if (!d || !s->devices) return err_set(err, -ENOMEM, "micro-VM");
     orlop__sandbox_device__init(d);
-    d->target = path;
+    d->target = "/dev/kvm";
     d->major = MICROVM_KVM_MAJOR;
     d->minor = MICROVM_KVM_MINOR;
     d->mode = 0600;

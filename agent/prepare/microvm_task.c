@@ -30,7 +30,7 @@ int microvm_jail_uid(const char *private_dir, uint32_t *ret) {
 
 int microvm_wrap_exec_request(const char *private_dir, const Orlop__KeeperExec *e,
                               Orlop__KeeperExec *ret, char *user, size_t size) {
-    static char program[] = VM_PROGRAM, verb[] = "exec", *argv[] = {program, verb, NULL};
+    static const char *argv[] = {VM_PROGRAM, "exec", NULL};
     uint32_t id;
     size_t n;
     int r = microvm_jail_uid(private_dir, &id);

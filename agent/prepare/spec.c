@@ -16,11 +16,11 @@
 #include "runtime/keeper/client.h"
 
 struct words {
-    char **v;
+    const char **v;
     size_t n;
 };
 
-static char **add_words(struct arena *a, char **to, char *const *from, size_t n) {
+static const char **add_words(struct arena *a, const char **to, const char *const *from, size_t n) {
     for (size_t i = 0; i < n; i++) {
         *to = arena_strdup(a, from[i]);
         if (!*to++) return NULL;
@@ -44,7 +44,7 @@ static int merge_argv(struct arena *a, const Orlop__Service *s, const struct ima
                        "nothing to run: neither the image %s nor the service gives a command",
                        s->image);
     m->argv = arena_alloc(a, (m->n_argv + 1) * sizeof *m->argv);
-    char **to = m->argv ? add_words(a, m->argv, entry.v, entry.n) : NULL;
+    const char **to = m->argv ? add_words(a, m->argv, entry.v, entry.n) : NULL;
     if (to) to = add_words(a, to, cmd.v, cmd.n);
     if (!to) return err_set(err, -ENOMEM, "cannot build the container's command");
     if (!*m->argv[0])
@@ -155,7 +155,7 @@ static int probe_argv(struct arena *a, struct words test, struct spec_health *h,
         h->test[i] = arena_strdup(a, shell[i]);
         if (!h->test[i]) return err_set(err, -ENOMEM, "cannot configure the healthcheck");
     }
-    char **to = add_words(a, h->test + (through_shell ? 2 : 0), test.v + 1, test.n - 1);
+    const char **to = add_words(a, h->test + (through_shell ? 2 : 0), test.v + 1, test.n - 1);
     if (!to) return err_set(err, -ENOMEM, "cannot configure the healthcheck");
     h->n_test = n;
     h->enabled = true;

@@ -11,16 +11,16 @@
 
 struct spec_health {
     bool enabled;
-    char **test; /* argv of the probe */
+    const char **test; /* argv of the probe */
     size_t n_test;
     uint64_t interval_ms, timeout_ms, start_period_ms, start_interval_ms;
     uint32_t retries;
 };
 
 struct spec_merged {
-    char **argv;
+    const char **argv;
     size_t n_argv;
-    char **env; /* "K=V"; the image's, then the service's over it */
+    const char **env; /* "K=V"; the image's, then the service's over it */
     size_t n_env;
     char *user, *cwd;
     int stop_signal;

@@ -131,7 +131,7 @@ static int add_takers(struct map *takers, const Orlop__ViewService *s) {
         if (!e->serving || e->leaving) continue;
         const char *known = map_get(takers, service_key(s->app, s->service, key));
         if (known && !str_eq(known, e->task)) return map_set(takers, key, several);
-        if (!known && map_set(takers, key, e->task) < 0) return -ENOMEM;
+        if (!known && map_set(takers, key, str_writable(e->task)) < 0) return -ENOMEM;
     }
     return 0;
 }

@@ -88,8 +88,8 @@ bool session_send_hello(struct link *l) {
     inv.nat = node_nat_to_pb(&l->session->survey.endpoint, &nat);
     inv.answers_probes = true;
     inv.standby = true;
-    inv.microvms = (char *) (uintptr_t) core->microvms;
-    inv.no_microvms = (char *) (uintptr_t) core->no_microvms;
+    inv.microvms = core->microvms;
+    inv.no_microvms = core->no_microvms;
     inv.user_namespaces = core->user_namespaces;
     inv.limits_disk = core->limits_disk;
     static const uint8_t none[sizeof core->wireguard_key];
@@ -265,7 +265,7 @@ void session_send_heartbeat(struct asession *s) {
     h.taken = all;
     h.n_taken = aview_taken_ports(s->view, taken);
     for (size_t i = 0; i < h.n_taken; i++) all[i] = &taken[i];
-    char *crowded[NET_CROWDED_MAX];
+    const char *crowded[NET_CROWDED_MAX];
     h.crowded = crowded;
     h.n_crowded = aview_crowded(s->view, crowded);
     struct near_limits limits;

@@ -104,8 +104,8 @@ static int start_helper(struct paths *paths, const struct task *t, int folder, i
     auto_fd int lock = take_criu_lock(paths, t);
     if (lock < 0) return err_set(err, lock, "cannot lock it for criu");
     char probes[] = {health_is_probing(t) ? '1' : '0', 0};
-    char *argv[] = {programs.helper, verb,    programs.criu, pid, paths->cgroup,
-                    cgroup,          streams, probes,        NULL};
+    const char *argv[] = {programs.helper, verb,    programs.criu, pid, paths->cgroup,
+                          cgroup,          streams, probes,        NULL};
     const struct program_fd fds[] = {{answer, CRIU_RESPONSE},
                                      {folder, CRIU_DIR},
                                      {process, CRIU_SUBJECT},

@@ -138,13 +138,12 @@ static const struct klink_exec_ops command_ops = {.closed = on_command_closed};
 
 /* A guest of an older release ignores `sync` and harmlessly copies PATH instead. */
 static int request_guest_sync(struct quiesce *s, struct task *t, struct err *err) {
-    static char path[] = "/etc/hostname";
     Orlop__KeeperCopy copy = ORLOP__KEEPER_COPY__INIT;
     Orlop__KeeperExec e = ORLOP__KEEPER_EXEC__INIT;
     auto_fd int null = open("/dev/null", O_RDWR | O_CLOEXEC);
     if (null < 0) return err_set(err, -errno, "/dev/null");
     copy.sync = true;
-    copy.path = path;
+    copy.path = "/etc/hostname";
     e.task = t->id;
     e.copy = &copy;
     e.upkeep = true;

@@ -218,7 +218,7 @@ static int check_file_count(const struct restore_dir *f, const struct snapstore 
 static int check_orphan_quota(const struct restore_dir *f, struct err *err) {
     Orlop__TaskSpec task = ORLOP__TASK_SPEC__INIT;
     if (is_volume_restore(f)) return 0;
-    task.app = (char *) (uintptr_t) f->app;
+    task.app = f->app;
     task.disk_bytes = f->disk_bytes;
     return orphans_check_within_quota(f->paths, &task, err);
 }

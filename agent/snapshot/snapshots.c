@@ -36,7 +36,7 @@ int asnapshots_new(struct core *core, struct klink *k, const struct map *volumes
 static void respond_with_boot_clock(struct asnapshots *p, struct bus_stream *s, const uint8_t *,
                                     size_t) {
     Orlop__NodeClock m = ORLOP__NODE_CLOCK__INIT;
-    m.boot_id = (char *) (uintptr_t) astore_info(p->core->store)->boot_id;
+    m.boot_id = astore_info(p->core->store)->boot_id;
     m.boottime_ms = (uint64_t) clock_boot_ms();
     bus_respond_pb(s, &m.base);
 }

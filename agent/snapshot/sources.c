@@ -145,7 +145,7 @@ static int open_bind(struct snap_sources *s, const struct paths *paths, size_t i
         if (errno != ENOENT) return err_set(err, -errno, "cannot open %s", path);
         if (s->request->places[i]->place->project_file && str_eq(strrchr(path, '/'), "/.env"))
             return 0; /* the .env file is optional */
-        snprintf(result->omission, BIND_OMISSION_MAX, "it does not exist");
+        snprintf(str_writable(result->omission), BIND_OMISSION_MAX, "it does not exist");
         /* A backup keeps its previous copy instead. */
         return s->request->scheduled ? bind_check_still_mounted(paths, path, err) : 0;
     }
@@ -157,17 +157,17 @@ static int open_bind(struct snap_sources *s, const struct paths *paths, size_t i
     if (r < 0) return r;
     const uint64_t max_bytes = s->request->places[i]->max_bytes;
     if (max_bytes && path_exceeds_size(real, &st, max_bytes)) {
-        snprintf(result->omission, BIND_OMISSION_MAX,
+        snprintf(str_writable(result->omission), BIND_OMISSION_MAX,
                  "it is read-only and over %llu MiB; list it in x-orlop.snapshot.binds to save it",
                  (unsigned long long) (max_bytes >> 20));
         return 0;
     }
     if (S_ISDIR(st.st_mode)) {
-        r = bind_describe_nested_mounts(real, result->omission, err);
+        r = bind_describe_nested_mounts(real, str_writable(result->omission), err);
         return r < 0 ? r : add_directory(s, i, real, NULL, err);
     }
     char *name = strrchr(real, '/') + 1;
-    snprintf(result->file, NAME_MAX + 1, "%s", name);
+    snprintf(str_writable(result->file), NAME_MAX + 1, "%s", name);
     *name = 0;
     return add_directory(s, i, real, result->file, err);
 }
@@ -204,7 +204,7 @@ int snap_sources_open_binds(struct snap_sources *s, const struct paths *paths, s
 /* ---- results ---- */
 
 void snap_sources_encode_tree(const struct snapstore_tree *tree, Orlop__CapturedTree *ret) {
-    snapstore_id_hex(&tree->id, ret->tree);
+    snapstore_id_hex(&tree->id, str_writable(ret->tree));
     ret->bytes = tree->bytes;
     ret->new_bytes = tree->new_bytes;
     ret->listing_bytes = tree->listing_bytes;

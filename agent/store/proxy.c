@@ -6,7 +6,7 @@
 
 #include "proto/base/str.h"
 
-static void parse_ranges(char *const *texts, size_t n, struct astore_ranges *ret) {
+static void parse_ranges(const char *const *texts, size_t n, struct astore_ranges *ret) {
     for (size_t i = 0; i < n && i < ROUTE_LIST_MAX; i++)
         if (cidr_parse(texts[i], &ret->v[ret->n])) ret->n++;
 }
@@ -23,8 +23,8 @@ void astore_proxy_from_pb(struct astore_proxy *p, const Orlop__ViewProxy *m) {
     parse_ranges(m->proxy_protocol, m->n_proxy_protocol, &p->proxy_protocol);
 }
 
-static char **format_ranges(const struct astore_ranges *r, char **list,
-                            char texts[][ROUTE_RANGE_MAX]) {
+static const char **format_ranges(const struct astore_ranges *r, const char **list,
+                                  char texts[][ROUTE_RANGE_MAX]) {
     for (size_t i = 0; i < r->n; i++) {
         char ip[INET6_ADDRSTRLEN] = "";
         (void) inet_ntop(r->v[i].v6 ? AF_INET6 : AF_INET, r->v[i].bytes, ip, sizeof ip);
@@ -42,8 +42,8 @@ Orlop__ViewProxy *astore_proxy_to_pb(const struct astore_proxy *p,
     m->draining = p->draining;
     m->http_port = p->http_port;
     m->https_port = p->https_port;
-    m->thumbprint = (char *) (uintptr_t) p->thumbprint;
-    m->challenge_token = (char *) (uintptr_t) p->challenge_token;
+    m->thumbprint = p->thumbprint;
+    m->challenge_token = p->challenge_token;
     m->n_trusted_proxies = p->trusted_proxies.n;
     m->trusted_proxies = format_ranges(&p->trusted_proxies, storage->lists[0], storage->texts[0]);
     m->n_proxy_protocol = p->proxy_protocol.n;

@@ -21,7 +21,8 @@ struct astore_proxy {
 
 struct astore_proxy_message {
     Orlop__ViewProxy m;
-    char *lists[2][ROUTE_LIST_MAX], texts[2][ROUTE_LIST_MAX][ROUTE_RANGE_MAX];
+    const char *lists[2][ROUTE_LIST_MAX];
+    char texts[2][ROUTE_LIST_MAX][ROUTE_RANGE_MAX];
 };
 
 void astore_proxy_from_pb(struct astore_proxy *p, const Orlop__ViewProxy *m); /* M may be NULL */

@@ -172,7 +172,7 @@ static bool is_beyond_share(const struct store_tables *t, const struct tenant_id
 /* The policy has a buffer of EGRESS_POLICY_MAX, because a tenant can change it any number of times. */
 static void take_sandbox_orders(Orlop__SandboxOrders *to, const Orlop__SandboxOrders *m) {
     to->pausing = m->pausing;
-    snprintf(to->egress, EGRESS_POLICY_MAX, "%s",
+    snprintf(str_writable(to->egress), EGRESS_POLICY_MAX, "%s",
              strlen(m->egress) < EGRESS_POLICY_MAX ? m->egress : EGRESS_NONE);
 }
 
@@ -409,7 +409,7 @@ static int put_end(struct store_tables *t, const char *id, const Orlop__TaskStat
 static void drop_volume(struct strv *l, const char *name) {
     for (size_t i = 0; i < l->n; i++) {
         if (!str_eq(l->v[i], name)) continue;
-        mem_free(l->v[i]);
+        mem_free(str_writable(l->v[i]));
         memmove(&l->v[i], &l->v[i + 1],
                 (l->n - i) * sizeof *l->v); /* the NULL behind the last, too */
         l->n--;

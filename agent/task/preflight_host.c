@@ -72,7 +72,7 @@ static int check_subnet(const Orlop__Network *n, struct err *err) {
 }
 
 /* The scheduler has already checked CDI devices. */
-static int check_devices(char *app, Orlop__Service *s, struct err *err) {
+static int check_devices(const char *app, Orlop__Service *s, struct err *err) {
     static const struct cdi_edits no_edits;
     Orlop__TaskSpec task = ORLOP__TASK_SPEC__INIT;
     struct cgroup_limits limits;

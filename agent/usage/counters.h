@@ -12,7 +12,7 @@
 enum { COUNTERS_BYTES = 32 << 20 };
 
 struct counted {
-    char *task, *root, *sandbox, *app;
+    const char *task, *root, *sandbox, *app;
     char *service; /* for a one-off, the service that it is based on */
     uint32_t slot;
     bool restarted;

@@ -59,7 +59,8 @@ static void add_mount_size(const struct mountinfo *mount, void *ctx) {
     if (str_empty(below) || j->n_mounts == SIZES_MOUNTS_MAX) return;
     j->n_mounts++;
     Orlop__DataSize *m = measure_path_into_response(j, mount->point);
-    if (m && (m->mount = arena_strdup(&j->arena, below))) str_make_printable(m->mount, "");
+    if (m && (m->mount = arena_strdup(&j->arena, below)))
+        str_make_printable(str_writable(m->mount), "");
 }
 
 static void measure_entry(struct sizes_job *j, const Orlop__DataEntry *e) {

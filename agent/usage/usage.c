@@ -40,7 +40,7 @@ struct job {
     struct arena arena;
     bool processes, accepted, without_values, sizes, changes, counters, health;
     struct image_store *images;
-    char *passwd;
+    const char *passwd;
     uint64_t memory_bytes; /* the node's total */
     int64_t boot_unix_ms;
     struct sandbox *sandboxes; /* parallel to answer.tasks */
@@ -75,7 +75,7 @@ static void add_process(pid_t pid, void *arg) {
         fits ? process_describe(&l->job->arena, pid, l->in->name, passwd, l->job->boot_unix_ms)
              : NULL;
     /* Redact arguments. */
-    if (p && l->job->without_values) p->command[strcspn(p->command, " ")] = '\0';
+    if (p && l->job->without_values) str_writable(p->command)[strcspn(p->command, " ")] = '\0';
     if (p) u->processes[u->n_processes++] = p;
     if (p) l->job->listed++;
     if (!fits) u->unlisted++;
@@ -102,7 +102,7 @@ static bool is_mount_point(const Orlop__Service *s, const char *path) {
 /* Drops a trailing "/etc" entry, which means that /etc contains only mount points. */
 static void drop_trailing_etc_change(struct strv *all) {
     if (!all->n || !str_eq(all->v[all->n - 1] + 1, "/etc")) return;
-    mem_free(all->v[--all->n]);
+    mem_free(str_writable(all->v[--all->n]));
     all->v[all->n] = NULL;
 }
 
@@ -187,13 +187,12 @@ static void read_task_usage(struct job *j, const char *parent, const struct sand
 
 static void read_usage(void *ctx) {
     struct job *j = ctx;
-    static char empty[] = "";
     char *text = NULL;
     struct sysinfo machine;
     if (sysinfo(&machine) == 0) j->memory_bytes = (uint64_t) machine.totalram * machine.mem_unit;
     if (j->processes && fd_read_file(AT_FDCWD, "/etc/passwd", PASSWD_MAX, &text, NULL) < 0)
         text = NULL;
-    j->passwd = text ? text : empty;
+    j->passwd = text ? text : "";
     j->boot_unix_ms = clock_unix_ms() - clock_boot_ms();
     for (size_t i = 0; i < j->answer.n_tasks && !j->call.cancelled; i++)
         read_task_usage(j, j->core->paths.cgroup, &j->sandboxes[i], j->answer.tasks[i]);

@@ -184,7 +184,7 @@ static bool renewal_is_due(struct client *c, const struct cert_info *own, int64_
 }
 
 /* The cluster trusts the old CA until every member has confirmed the new one. */
-static void confirm_renewal(struct client *c, char *ca, struct arena *a) {
+static void confirm_renewal(struct client *c, const char *ca, struct arena *a) {
     Orlop__RenewRequest q = ORLOP__RENEW_REQUEST__INIT;
     Orlop__RenewAnswer *answer;
     q.ca = ca;
@@ -207,7 +207,7 @@ static bool renew_if_due(struct client *c, const char *dir, const struct identit
     if (cert_create_csr(key, &request, NULL) == 0) {
         q.request = request;
         q.keeps_key = true;
-        q.ca = (char *) (uintptr_t) own->issuer;
+        q.ca = own->issuer;
         const Orlop__RenewAnswer *m = NULL;
         /* Retry only if the certificate has expired. */
         unsigned saved_retry_ms = client_set_retry_ms(c, 0);
@@ -228,7 +228,7 @@ static void learn_of_schedulers(struct client *c, const char *dir, const struct 
     Orlop__RenewRequest q = ORLOP__RENEW_REQUEST__INIT;
     const Orlop__RenewAnswer *answer;
     Orlop__Members merged;
-    q.ca = (char *) (uintptr_t) identity_info(id)->issuer;
+    q.ca = identity_info(id)->issuer;
     q.keeps_key = true;
     const unsigned saved_retry_ms = client_set_retry_ms(c, 0);
     const int r = client_try(c, ORLOP__METHOD__RENEW, &q, a, &answer, NULL);

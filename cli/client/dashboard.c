@@ -16,10 +16,10 @@
 #include "ssh.h"
 
 /* The URL through the proxies, or "". An SSH context keeps its tunnel, which also works while they are down. */
-static char *published_url(struct client *c, bool for_webhooks, const Orlop__HttpOpenAnswer *m) {
-    static char none[] = "";
+static const char *published_url(struct client *c, bool for_webhooks,
+                                 const Orlop__HttpOpenAnswer *m) {
     if (for_webhooks) return m->webhook_url;
-    return client_ssh_url(c) && m->port ? none : m->api_url;
+    return client_ssh_url(c) && m->port ? "" : m->api_url;
 }
 
 /* Uses HTTPS if a TLS host name is configured, the client is remote without SSH, or plain HTTP is off. */
@@ -27,13 +27,13 @@ static int choose_url(struct client *c, bool remote, bool for_others,
                       const Orlop__HttpOpenAnswer *m, struct dashboard *ret) {
     const struct host_ip peer_ip = bus_conn_peer_ip(client_conn(c));
     char address[HOST_IP_MAX] = "127.0.0.1";
-    char *published = published_url(c, for_others, m);
+    const char *published = published_url(c, for_others, m);
     if (!m->port && !m->tls_port && !*published)
         return cli_fail(EXIT_FAILED, "the scheduler has no port for HTTP: %s",
                         *m->trouble ? m->trouble : "ORLOP_HTTP is off, and ORLOP_HTTPS is not set");
     if (*m->trouble) fprintf(stderr, "orlop: warning: %s\n", m->trouble);
     if (*published) {
-        str_make_printable(published, "");
+        str_make_printable(str_writable(published), "");
         snprintf(ret->url, sizeof ret->url, "%s", published);
         ret->published = true;
         return 0;

@@ -69,7 +69,7 @@ int deploy_token_import(const char *token, const char *dir, struct err *err) {
     identity_free(id);
     for (size_t i = 0; valid && i < m.n_members; i++) {
         orlop__member__init(list[i] = &members[i]);
-        list[i]->address = (char *) (uintptr_t) json_string_value(json_array_get(addresses, i));
+        list[i]->address = json_string_value(json_array_get(addresses, i));
         valid = list[i]->address && *address_with_port(list[i]->address, full);
     }
     if (!valid)

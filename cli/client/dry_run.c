@@ -62,7 +62,7 @@ int dry_run_preview_unknown_images(struct client *c, const Orlop__DryRunRequest 
         if (*e->error) r = EXIT_FAILED;
     }
     for (size_t i = 0; m && i < m->n_warnings; i++) {
-        str_make_printable(m->warnings[i], "");
+        str_make_printable(str_writable(m->warnings[i]), "");
         fprintf(stderr, "orlop: warning: %s\n", m->warnings[i]);
     }
     return r;

@@ -198,7 +198,7 @@ static int request_join(struct client *c, const struct token *t, const char *nam
     q.request = request;
     q.keeps_key = true;
     q.state_version = STATE_VERSION_NEWEST;
-    q.name = (char *) (uintptr_t) name;
+    q.name = name;
     r = client_try(c, ORLOP__METHOD__JOIN, &q, &a->arena, &answer, &err);
     mem_free(request);
     if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);

@@ -55,7 +55,7 @@ static void cancel_queries(void *ctx) {
         if (queries[i].stream) bus_cancel(queries[i].stream);
 }
 
-static void warn_of_missing_programs(struct client *c, char *const *nodes, size_t n,
+static void warn_of_missing_programs(struct client *c, const char *const *nodes, size_t n,
                                      const char *feature, const char *dns_provider) {
     static const struct bus_stream_ops ops = {.data = on_programs_response,
                                               .closed = on_query_closed};
@@ -66,8 +66,8 @@ static void warn_of_missing_programs(struct client *c, char *const *nodes, size_
             struct node_query *q = &queries[i];
             orlop__programs_request__init(&q->request);
             q->request.node = nodes[next++];
-            q->request.feature = (char *) (uintptr_t) feature;
-            q->request.dns_provider = (char *) (uintptr_t) dns_provider;
+            q->request.feature = feature;
+            q->request.dns_provider = dns_provider;
             if (client_request(c, ORLOP__PROGRAMS_METHOD__NODE_PROGRAMS, &q->request.base, &ops, q,
                                &q->stream) < 0)
                 q->stream = NULL;
@@ -93,7 +93,7 @@ static void list_connected_nodes(struct client *c, bool only_schedulers, struct 
 }
 
 void node_programs_warn_missing(struct client *c, const char *node, const char *feature) {
-    warn_of_missing_programs(c, (char *[]){(char *) (uintptr_t) node}, 1, feature, "");
+    warn_of_missing_programs(c, &node, 1, feature, "");
 }
 
 void node_programs_warn_backups(struct client *c) {

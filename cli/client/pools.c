@@ -24,8 +24,8 @@ int pools_check_options(const struct pools_options *w, const struct usage *u) {
 int pools_set(struct client *c, const struct pools_options *w) {
     if (!w->networks && !w->vips) return 0;
     Orlop__PoolsRequest q = ORLOP__POOLS_REQUEST__INIT;
-    q.networks = (char *) (uintptr_t) text(w->networks);
-    q.vips = (char *) (uintptr_t) text(w->vips);
+    q.networks = text(w->networks);
+    q.vips = text(w->vips);
     return client_write(c, ORLOP__METHOD__POOLS, &q);
 }
 

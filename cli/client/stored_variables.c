@@ -37,7 +37,7 @@ static const Orlop__AppVariables *fetch_variables(void *ctx, const char *app) {
     f->failure = connect_once(f);
     if (f->failure) return NULL;
 
-    q.app = (char *) (uintptr_t) app;
+    q.app = app;
     const int r =
         client_try(*f->client, ORLOP__VARIABLE_METHOD__VARIABLE_VALUES, &q, f->arena, &m, &err);
     if (r == 0) return m;

@@ -14,13 +14,13 @@ int client_create_token(struct client *c, const Orlop__Cluster *cluster,
     if (cluster) memcpy(t.pin, cluster->pin.data, sizeof t.pin);
     (wish->kind ? token_api_hash : token_hash)(t.secret, hash);
     Orlop__TokenCreateRequest q = ORLOP__TOKEN_CREATE_REQUEST__INIT;
-    q.role = (char *) (uintptr_t) wish->role;
+    q.role = wish->role;
     q.hash = (ProtobufCBinaryData){sizeof hash, hash};
     q.ttl_ms = wish->ttl_ms;
     q.uses = wish->uses;
     q.kind = wish->kind;
-    if (wish->user) q.user = (char *) (uintptr_t) wish->user;
-    if (wish->app) q.deploy_app = (char *) (uintptr_t) wish->app;
+    if (wish->user) q.user = wish->user;
+    if (wish->app) q.deploy_app = wish->app;
     q.apps = wish->apps.v;
     q.n_apps = wish->apps.n;
     q.build = wish->build;

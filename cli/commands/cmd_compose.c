@@ -28,7 +28,7 @@ int cmd_compose(struct cli *cli, int argc, char **argv) {
         while (v->name && !str_eq(v->name, args.operands[0])) v++;
         cli->unknown_option = !v->name;
         const char *why = mode_why_command_unsupported(args.operands[0]);
-        r = v->name ? v->run(cli, args.n, args.operands)
+        r = v->name ? v->run(cli, args.n, str_argv(args.operands))
                     : cli_fail(EXIT_USAGE, "unknown command '%s'%s%s", args.operands[0],
                                why ? ": " : "", why ? why : "");
     }

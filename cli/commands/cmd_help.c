@@ -71,14 +71,14 @@ static void on_command_group(void *ctx, const struct cli_command *) {
 /* Only a command group is passed the second operand: `exec web --help` would run something. */
 static int show_command_help(struct cli *cli, const struct cli_command *v, const struct args *a) {
     bool group = false;
-    char help[] = "--help", *argv[] = {a->operands[0], NULL, NULL, NULL};
+    const char *argv[] = {a->operands[0], NULL, NULL, NULL};
     cli->reader = &(struct cli_reader){on_leaf_command, on_command_group, &group};
-    (void) v->run(cli, 1, argv); /* with a reader set, it only describes its options */
+    (void) v->run(cli, 1, str_argv(argv)); /* with a reader set, it only describes its options */
     cli->reader = NULL;
     if (a->n > 1 && !group) return args_error(&usage, "unexpected argument '%s'", a->operands[1]);
     argv[1] = a->operands[1];
-    argv[a->n] = help;
-    return v->run(cli, a->n + 1, argv);
+    argv[a->n] = "--help";
+    return v->run(cli, a->n + 1, str_argv(argv));
 }
 
 static int show_topic_or_command_help(struct cli *cli, const struct args *a) {

@@ -10,7 +10,7 @@
 struct walk {
     struct cli *cli;
     struct cli_reader reader;
-    char **words;
+    const char **words;
     int n; /* number of complete words; words[n] is being typed */
     int at;
     struct completions *found;
@@ -54,7 +54,7 @@ static int consume_words(struct walk *w, const struct usage *u, const struct opt
     int operands = 0;
     *ret_open = NULL;
     while (w->at < w->n) {
-        char *word = w->words[w->at++];
+        const char *word = w->words[w->at++];
         if (word[0] != '-' || !word[1]) {
             operands++;
             if (u->stop_at_operand) break;
@@ -158,8 +158,9 @@ static void complete_subcommand(void *ctx, const struct cli_command *verbs) {
     for (const struct cli_command *v = verbs; v->name; v++) {
         if (!name) add_candidate(w, v->name, v->summary);
         if (!name || !str_eq(v->name, name)) continue;
-        char *argv[] = {w->words[w->at - 1], NULL};
-        (void) v->run(w->cli, 1, argv); /* with a reader set, it only describes its options */
+        const char *argv[] = {w->words[w->at - 1], NULL};
+        (void) v->run(w->cli, 1,
+                      str_argv(argv)); /* with a reader set, it only describes its options */
         return;
     }
 }
@@ -181,14 +182,14 @@ static void complete_global_arguments(void *ctx, const struct usage *u, const st
     }
 }
 
-void complete(struct cli *cli, int n, char **words, struct completions *ret) {
+void complete(struct cli *cli, int n, const char **words, struct completions *ret) {
     struct args none;
     struct walk w = {.cli = cli, .words = words, .n = n - 1, .found = ret};
-    char *argv[] = {words[0], NULL};
+    const char *argv[] = {words[0], NULL};
     w.reader = (struct cli_reader){complete_global_arguments, complete_subcommand, &w};
     if (n < 1) return;
     cli->reader = &w.reader;
-    (void) args_parse_global(cli, 1, argv, &none);
+    (void) args_parse_global(cli, 1, str_argv(argv), &none);
     cli->reader = NULL;
     strv_sort(&ret->list);
 }

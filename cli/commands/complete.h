@@ -11,7 +11,7 @@ struct completions {
 };
 
 /* WORDS are the arguments after `orlop`; the last is incomplete. Failed lookups are silently omitted. */
-void complete(struct cli *cli, int n, char **words, struct completions *ret);
+void complete(struct cli *cli, int n, const char **words, struct completions *ret);
 
 /* Adds the candidates for WHAT, a placeholder of a usage line: "SERVICE|CONTAINER", "table|json", "FILE". */
 void complete_names(struct cli *cli, const char *what, struct completions *ret);

@@ -43,7 +43,7 @@ static int run_command(struct cli *cli, const struct args *a) {
         return EXIT_USAGE;
     }
     for (const struct cli_command *v = cli_commands; v->name; v++)
-        if (str_eq(v->name, a->operands[0])) return v->run(cli, a->n, a->operands);
+        if (str_eq(v->name, a->operands[0])) return v->run(cli, a->n, str_argv(a->operands));
     return fail_unknown_command(a->operands[0]);
 }
 

@@ -244,7 +244,7 @@ int list_run(struct cli *cli, const struct list_command *verb, int argc, char **
     return args_exit(r);
 }
 
-typedef int (*each_cb)(void *ctx, struct client *c, char *name, struct arena *a);
+typedef int (*each_cb)(void *ctx, struct client *c, const char *name, struct arena *a);
 
 static int each(struct cli *cli, const struct args *args, each_cb one, void *ctx) {
     auto_client struct client *c = NULL;
@@ -265,7 +265,7 @@ int each_run(struct cli *cli, const struct usage *usage, const struct opt *opts,
     return each(cli, &args, one, ctx);
 }
 
-static int remove_one(void *ctx, struct client *c, char *name, struct arena *a) {
+static int remove_one(void *ctx, struct client *c, const char *name, struct arena *a) {
     const struct remove_command *rm = ctx;
     (void) a;
     *rm->name = name;

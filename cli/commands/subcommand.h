@@ -18,7 +18,7 @@ struct list_command {
                  void **ret);            /* instead of those two; may be NULL */
     const struct field *fields;          /* rows.h; a row is an item as JSON */
     const char *key;                     /* the field that -q prints; NULL: Name */
-    char **app;                          /* the field of REQUEST that -p sets; NULL: no -p option */
+    const char **app;                    /* the field of REQUEST that -p sets; NULL: no -p option */
     bool sorted;                         /* by `name`; otherwise in response order */
     bool of_tenants;                     /* tenants have such items too; adds --all-tenants */
     bool (*several)(const void *answer); /* true to show COLUMN_OF_SEVERAL columns; may be NULL */
@@ -43,13 +43,13 @@ void list_names(const void *answer, struct strv *ret);
 /* Calls ONE for each operand, continuing after failures. Returns the last failure's exit code, or 0. OPTS may be
  * NULL, and may point into CTX. */
 int each_run(struct cli *cli, const struct usage *usage, const struct opt *opts,
-             int (*one)(void *ctx, struct client *c, char *name, struct arena *a), void *ctx,
+             int (*one)(void *ctx, struct client *c, const char *name, struct arena *a), void *ctx,
              int argc, char **argv);
 
 struct remove_command {
     uint32_t method;
     ProtobufCMessage *request; /* for client_write */
-    char **name;               /* the field of REQUEST that receives the operand */
+    const char **name;         /* the field of REQUEST that receives the operand */
 };
 
 /* Sends the request once per operand, like each_run, and prints the operands that were removed. */
@@ -58,8 +58,8 @@ int remove_run(struct cli *cli, const struct usage *usage, struct remove_command
 
 /* Like each_run, with --format: CTX is a `const char **` to its value, for inspect_print. */
 int inspect_run(struct cli *cli, const struct usage *usage,
-                int (*one)(void *ctx, struct client *c, char *name, struct arena *a), int argc,
-                char **argv);
+                int (*one)(void *ctx, struct client *c, const char *name, struct arena *a),
+                int argc, char **argv);
 
 /* Parses "KEY=VALUE" or "KEY" strings into messages allocated in A. */
 Orlop__KeyValue **subcommand_pairs(const struct strv *texts, struct arena *a);

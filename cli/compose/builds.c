@@ -19,10 +19,10 @@ const char *cf_image_name(struct compose_project *c, const char *service, const 
 
 /* ---- build ---- */
 
-static void append_string(struct compose_project *c, char ***list, char *word) {
+static void append_string(struct compose_project *c, const char ***list, char *word) {
     size_t n = 0;
     while (*list && (*list)[n]) n++;
-    char **grown = cf_alloc(c, (n + 2) * sizeof *grown);
+    const char **grown = cf_alloc(c, (n + 2) * sizeof *grown);
     if (n) memcpy(grown, *list, n * sizeof *grown);
     grown[n] = word;
     *list = grown;
@@ -34,8 +34,8 @@ static const char *text_or_expanded_path(struct compose_project *c, const struct
     return full ? full : n->s;
 }
 
-static char **map_to_key_value_list(struct compose_project *c, const struct cf_node *map) {
-    char **list = NULL;
+static const char **map_to_key_value_list(struct compose_project *c, const struct cf_node *map) {
+    const char **list = NULL;
     for (uint32_t i = 0; map && i < map->n; i++)
         append_string(c, &list,
                       cf_printf(c, "%s=%s", map->entries[i].key,
@@ -44,8 +44,8 @@ static char **map_to_key_value_list(struct compose_project *c, const struct cf_n
 }
 
 /* An entry without a path uses the caller's SSH agent. */
-static char **ssh_keys(struct compose_project *c, const struct cf_node *map) {
-    char **list = NULL;
+static const char **ssh_keys(struct compose_project *c, const struct cf_node *map) {
+    const char **list = NULL;
     for (uint32_t i = 0; map && i < map->n; i++) {
         const char *path = map->entries[i].value->s,
                    *full = str_empty(path) ? NULL : cf_path_expand(c, path);
@@ -75,15 +75,15 @@ static void add_contexts(struct compose_project *c, struct compose_build *b,
     }
 }
 
-static char **sequence_to_string_list(struct compose_project *c, const struct cf_node *seq) {
-    char **list = NULL;
+static const char **sequence_to_string_list(struct compose_project *c, const struct cf_node *seq) {
+    const char **list = NULL;
     for (uint32_t i = 0; seq && i < seq->n; i++)
         append_string(c, &list, cf_strdup(c, seq->items[i]->s));
     return list;
 }
 
-static char **ulimits(struct compose_project *c, const struct cf_node *map) {
-    char **list = NULL;
+static const char **ulimits(struct compose_project *c, const struct cf_node *map) {
+    const char **list = NULL;
     for (uint32_t i = 0; map && i < map->n; i++) {
         const struct cf_node *v = map->entries[i].value;
         append_string(c, &list,

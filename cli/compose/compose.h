@@ -147,17 +147,17 @@ struct compose_build {
     const char *service, *image; /* image: the resulting name */
     const char *context;         /* a directory or a Git URL */
     const char *arch;            /* NULL: that of the nodes that meet the constraints */
-    char **constraints;
+    const char **constraints;
     const char *dockerfile,
         *dockerfile_inline;       /* one of them; the first may be relative to the context */
     const char *target, *network; /* NULL: not given */
     uint64_t shm_bytes;           /* 0: not given */
     bool no_cache, pull, privileged;
-    char **args, **labels, **contexts, **ssh; /* "NAME=VALUE" */
-    char **ulimits;                           /* "nofile=SOFT:HARD" */
-    char **hosts;                             /* "NAME=ADDRESS" */
-    char **tags;                              /* in addition to `image` */
-    char **services;                          /* dependencies, built first */
+    const char **args, **labels, **contexts, **ssh; /* "NAME=VALUE" */
+    const char **ulimits;                           /* "nofile=SOFT:HARD" */
+    const char **hosts;                             /* "NAME=ADDRESS" */
+    const char **tags;                              /* in addition to `image` */
+    const char **services;                          /* dependencies, built first */
     struct compose_build_secret *secrets;
     size_t n_secrets;
 };
@@ -213,7 +213,7 @@ struct compose_pull compose_pull_of(const struct compose_project *p, const char 
 
 /* Reduces the model to NAMES, their dependencies and the resources they use. An unknown service returns -ENOENT and
  * sets *ret_missing. */
-must_use int compose_select(struct compose_project *p, char *const *names, size_t n,
+must_use int compose_select(struct compose_project *p, const char *const *names, size_t n,
                             const char **ret_missing);
 /* With options.variables: sorted by name. */
 size_t compose_variables(const struct compose_project *p, const struct compose_variable **ret);

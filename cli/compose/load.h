@@ -61,6 +61,6 @@ const char *cf_service_of_container(struct compose_project *c, const struct cf_n
                                     const char *container);
 /* Returns the named services, followed by their dependencies unless ALONE. */
 struct cf_node *cf_choose_services(struct compose_project *c, const struct cf_node *services,
-                                   char *const *names, size_t n, bool alone);
+                                   const char *const *names, size_t n, bool alone);
 
 #endif

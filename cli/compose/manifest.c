@@ -45,7 +45,7 @@ void cf_m_pairs(struct cf_manifest *m, const struct cf_node *map, Orlop__KeyValu
     }
 }
 
-void cf_m_texts(struct cf_manifest *m, const struct cf_node *seq, char ***list, size_t *n) {
+void cf_m_texts(struct cf_manifest *m, const struct cf_node *seq, const char ***list, size_t *n) {
     for (uint32_t i = 0; seq && i < seq->n; i++)
         CF_M_ADD(m, *list, *n, cf_m_text(m, seq->items[i]->s));
 }

@@ -43,7 +43,7 @@ uint64_t cf_m_amount(struct cf_manifest *m, const struct cf_node *n, const char 
 uint32_t cf_m_mode(struct cf_manifest *m, const struct cf_node *map); /* its key "mode" */
 void cf_m_pairs(struct cf_manifest *m, const struct cf_node *map, Orlop__KeyValue ***list,
                 size_t *n);
-void cf_m_texts(struct cf_manifest *m, const struct cf_node *seq, char ***list, size_t *n);
+void cf_m_texts(struct cf_manifest *m, const struct cf_node *seq, const char ***list, size_t *n);
 /* `image`, or Docker Compose's default name for a built image; NULL if neither applies. */
 const char *cf_image_name(struct compose_project *c, const char *service, const struct cf_node *n);
 void cf_m_contents(struct cf_manifest *m);                               /* secrets and configs */

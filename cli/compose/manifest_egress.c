@@ -9,7 +9,8 @@ void cf_m_egress(struct cf_manifest *m, Orlop__Service *s, const struct cf_node 
     size_t size = 1;
     if (!rules) return;
     for (uint32_t i = 0; i < rules->n; i++) size += strlen(rules->items[i]->s) + 1;
-    char *end = s->egress = cf_m_alloc(m, size);
+    char *end = cf_m_alloc(m, size);
+    s->egress = end;
     for (uint32_t i = 0; i < rules->n; i++)
         end = stpcpy(stpcpy(end, i ? "," : ""), rules->items[i]->s);
     /* An unset variable must not lift the restriction. */

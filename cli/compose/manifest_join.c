@@ -50,7 +50,8 @@ static void depend(struct cf_manifest *m, Orlop__Service *s, const char *on) {
 
 /* *FIELD is the mode when it is one of MODES, *FIELD_OF the service. */
 static void namespace(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *n,
-                      const char *key, const char *const *modes, char **field, char **field_of) {
+                      const char *key, const char *const *modes, const char **field,
+                      const char **field_of) {
     const char *service = NULL, *mode = settle(m, n, key, &service);
     if (mode && cf_is_word(mode, modes)) {
         *field = cf_m_text(m, mode);

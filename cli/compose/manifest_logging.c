@@ -28,7 +28,7 @@ static bool sending_option(struct cf_manifest *m, Orlop__Logging *l, const char 
     bool syslog = str_eq(l->driver, "syslog");
     const struct {
         const char *key;
-        char **field;
+        const char **field;
         int (*value)(const char *s, struct err *err);
         bool known;
     } options[] = {{"tag", &l->tag, logging_is_tag, logging_sends(l->driver)},

@@ -10,8 +10,8 @@ Orlop__Route *cf_m_route(struct cf_manifest *m, const char *host, const char *pa
     orlop__route__init(r);
     r->host = cf_m_text(m, host);
     r->path = cf_m_text(m, path);
-    for (char *at = r->host; *at; at++) *at = (char) tolower((unsigned char) *at);
-    if (str_ends(r->path, "/")) r->path[strlen(r->path) - 1] = 0;
+    for (char *at = str_writable(r->host); *at; at++) *at = (char) tolower((unsigned char) *at);
+    if (str_ends(r->path, "/")) str_writable(r->path)[strlen(r->path) - 1] = 0;
     return r;
 }
 

@@ -110,7 +110,7 @@ static void groups(struct cf_manifest *m, Orlop__Service *s, const struct cf_nod
 
 /* ---- resolv.conf ---- */
 
-static void resolver_words(struct cf_manifest *m, const struct cf_node *list, char ***v,
+static void resolver_words(struct cf_manifest *m, const struct cf_node *list, const char ***v,
                            size_t *n) {
     for (uint32_t i = 0; list && i < list->n; i++)
         if (*list->items[i]->s) CF_M_ADD(m, *v, *n, cf_m_text(m, list->items[i]->s));

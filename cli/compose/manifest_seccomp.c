@@ -60,7 +60,7 @@ static uint64_t number(struct cf_manifest *m, const struct cf_node *n, const cha
 }
 
 static void names(struct cf_manifest *m, const struct cf_node *list, const char *prefix,
-                  char ***ret, size_t *ret_n) {
+                  const char ***ret, size_t *ret_n) {
     for (uint32_t i = 0; list && i < list->n; i++) {
         const struct cf_node *item = list->items[i];
         const char *s = cf_is(item, CF_STR) ? item->s : "";

@@ -13,13 +13,14 @@
 /* ---- parts ---- */
 
 static void words(struct cf_manifest *m, const struct cf_node *list, protobuf_c_boolean *has,
-                  char ***v, size_t *n) {
+                  const char ***v, size_t *n) {
     if (!list) return;
     *has = true;
     cf_m_texts(m, list, v, n);
 }
 
-static void capabilities(struct cf_manifest *m, const struct cf_node *list, char ***v, size_t *n) {
+static void capabilities(struct cf_manifest *m, const struct cf_node *list, const char ***v,
+                         size_t *n) {
     for (uint32_t i = 0; list && i < list->n; i++) {
         char *name = cf_m_text(m, list->items[i]->s);
         for (char *p = name; *p; p++) *p = (char) toupper((unsigned char) *p);
@@ -253,7 +254,7 @@ static void keep_executable(struct cf_manifest *m, const Orlop__Service *s) {
 
 static void simple(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *n) {
     const struct {
-        char **field;
+        const char **field;
         const char *key;
     } texts[] = {{&s->user, "user"},
                  {&s->working_dir, "working_dir"},

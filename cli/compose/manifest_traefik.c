@@ -124,7 +124,8 @@ static Orlop__RouteSticky *read_sticky(struct traefik *t, const struct cf_node *
     sticky->secure = traefik_is_true(cf_get(labels, COOKIE ".secure"));
     sticky->http_only = traefik_is_true(cf_get(labels, COOKIE ".httponly"));
     sticky->same_site = cf_m_text(t->m, same_site);
-    if (*sticky->same_site) *sticky->same_site = (char) toupper((unsigned char) *sticky->same_site);
+    if (*sticky->same_site)
+        *str_writable(sticky->same_site) = (char) toupper((unsigned char) *sticky->same_site);
     return sticky;
 }
 
@@ -248,7 +249,7 @@ static void set_route_options(struct traefik *t, struct router *r, bool https,
         orlop__route_options__init(o);
         o->closed =
             cf_m_text(t->m, cf_printf(t->m->c, "router %.60s: %s" REMEDY, r->name, problem));
-        str_make_printable(o->closed, "");
+        str_make_printable(str_writable(o->closed), "");
         r->closed = o->closed;
     }
     if (!orlop__route_options__get_packed_size(o)) route->options = NULL;

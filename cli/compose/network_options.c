@@ -37,7 +37,7 @@ static const char *set_mtu(Orlop__Network *n, const char *value) {
 }
 
 /* Returns why the option is refused, or NULL. */
-static const char *apply_option(Orlop__Network *n, const char *key, char *value) {
+static const char *apply_option(Orlop__Network *n, const char *key, const char *value) {
     uint32_t address;
     if (n->macvlan && (str_eq(key, "parent") || str_eq(key, "macvlan_mode"))) {
         *(str_eq(key, "parent") ? &n->macvlan->parent : &n->macvlan->mode) = value;
@@ -62,7 +62,7 @@ static const char *apply_option(Orlop__Network *n, const char *key, char *value)
     return "Orlop's network driver has no such option";
 }
 
-enum network_option network_option_apply(Orlop__Network *n, const char *key, char *value,
+enum network_option network_option_apply(Orlop__Network *n, const char *key, const char *value,
                                          const char **ret_why) {
     *ret_why = "there is no bridge, so firewall rules must match the subnet instead";
     if (str_eq(key, BRIDGE "name")) return NETWORK_OPTION_IGNORED;

@@ -16,14 +16,14 @@ enum network_option {
 };
 
 /* Applies one option to N, which may keep VALUE. *RET_WHY is a static explanation, unless the option was applied. */
-enum network_option network_option_apply(Orlop__Network *n, const char *key, char *value,
+enum network_option network_option_apply(Orlop__Network *n, const char *key, const char *value,
                                          const char **ret_why);
 
 /* Sets N's subnet for one family, from an entry of Docker's IPAM configuration. N borrows the contents of C. Returns why
  * the entry is refused, or NULL. */
 struct network_subnet {
-    char *subnet, *gateway, *ip_range; /* "": unset */
-    char **aux_addresses;
+    const char *subnet, *gateway, *ip_range; /* "": unset */
+    const char **aux_addresses;
     size_t n_aux_addresses;
 };
 const char *network_set_subnet(Orlop__Network *n, bool v6, const struct network_subnet *c);

@@ -36,7 +36,7 @@ bool cf_is_used(const struct cf_node *model, const char *section, const char *ke
 }
 
 struct selection {
-    char *const *names;
+    const char *const *names;
     size_t n;
     const char *missing;
 };
@@ -71,7 +71,7 @@ static void take_joined(struct compose_project *c, struct cf_node *to,
 }
 
 struct cf_node *cf_choose_services(struct compose_project *c, const struct cf_node *services,
-                                   char *const *names, size_t n, bool alone) {
+                                   const char *const *names, size_t n, bool alone) {
     struct cf_node *kept = cf_new(c, CF_MAP, services);
     for (size_t i = 0; i < n; i++) take(c, kept, services, names[i]);
     for (uint32_t i = 0; !alone && i < kept->n; i++) {
@@ -129,7 +129,7 @@ bool compose_has_volume(const struct compose_project *c, const char *key) {
     return cf_get(cf_get(c->model, "volumes"), key) != NULL;
 }
 
-int compose_select(struct compose_project *c, char *const *names, size_t n,
+int compose_select(struct compose_project *c, const char *const *names, size_t n,
                    const char **ret_missing) {
     struct selection s = {.names = names, .n = n};
     int r = cf_guard(c, select_services, &s);

@@ -44,8 +44,7 @@ static int run_sops(const char *program, const char *const argv[], int in, struc
     if (pipe2(ends, O_CLOEXEC) < 0) return -errno;
     auto_fd int reader = ends[0], writer = ends[1];
     const struct program_fd fds[] = {{in, STDIN_FILENO}, {writer, STDOUT_FILENO}};
-    int r =
-        program_spawn(program, (char *const *) (uintptr_t) argv, fds, array_len(fds), false, &pid);
+    int r = program_spawn(program, argv, fds, array_len(fds), false, &pid);
     if (r < 0) return r;
     fd_close(&writer);
     r = read_all(reader, to);

@@ -38,7 +38,7 @@ static bool take_flag(struct middleware *w, const char *option) {
     return traefik_is_true(take_label(w, option));
 }
 
-static void take_list(struct middleware *w, const char *option, char ***list, size_t *n) {
+static void take_list(struct middleware *w, const char *option, const char ***list, size_t *n) {
     const char *rest = take_text(w, option, NULL);
     for (const char *item; (item = traefik_next_item(w->m->c, &rest));)
         CF_M_ADD(w->m, *list, *n, cf_m_text(w->m, item));

@@ -92,8 +92,8 @@ int zone_file_parse(const uint8_t *data, size_t len, struct arena *a, Orlop__Zon
         return err_say(err, -EINVAL, "time zone %.64s is not supported for schedules", ret->name);
     ret->rule = arena_alloc(a, len - at - 1);
     if (!ret->rule) return -ENOMEM;
-    memcpy(ret->rule, data + at + 1, len - at - 2);
-    ret->rule[len - at - 2] = '\0';
+    memcpy(str_writable(ret->rule), data + at + 1, len - at - 2);
+    str_writable(ret->rule)[len - at - 2] = '\0';
     return copy_transitions(&b, a, ret, err);
 }
 

@@ -42,7 +42,7 @@ struct usage {
 };
 
 struct args {
-    char **operands; /* NULL at the end */
+    const char **operands; /* NULL at the end */
     int n;
 };
 

@@ -229,7 +229,7 @@ static json_t *device_requests(const Orlop__Service *s) {
     return or_null(list);
 }
 
-static json_t *capabilities(char *const *v, size_t n) {
+static json_t *capabilities(const char *const *v, size_t n) {
     json_t *list = need(json_array());
     for (size_t i = 0; i < n; i++)
         create_push(list, json_sprintf("%s%s", str_eq(v[i], "ALL") ? "" : "CAP_", v[i]));

@@ -64,7 +64,7 @@ void create_clear_container_ns_modes(json_t *host) {
 }
 
 void create_set_container_ns_modes(Orlop__Service *s, const json_t *host, struct arena *a) {
-    char **const fields[] = {&s->network_mode, &s->pid_mode, &s->ipc_mode};
+    const char **const fields[] = {&s->network_mode, &s->pid_mode, &s->ipc_mode};
     for (size_t i = 0; i < array_len(modes); i++)
         if (shared_ns_container(schema_text(host, modes[i])))
             *fields[i] = need(arena_strdup(a, schema_text(host, modes[i])));

@@ -17,7 +17,7 @@
 #include "proto/model/shared_ns.h"
 #include "proto/model/tenant.h"
 
-json_t *docker_json_string_array(char *const *v, size_t n) {
+json_t *docker_json_string_array(const char *const *v, size_t n) {
     json_t *list = need(json_array());
     for (size_t i = 0; i < n; i++) create_push(list, json_string(v[i]));
     return list;

@@ -30,7 +30,7 @@ json_t *docker_network_mode(const Orlop__TaskInfo *t, const Orlop__Service *s,
                             const struct docker_related *around);
 json_t *docker_ports(const Orlop__TaskInfo *t); /* that are published */
 json_t *docker_exposed_ports(const Orlop__Service *s);
-json_t *docker_json_string_array(char *const *v, size_t n);
+json_t *docker_json_string_array(const char *const *v, size_t n);
 json_t *docker_json_string_map(Orlop__KeyValue *const *v, size_t n);
 /* The container's creation time if known; otherwise that of its task, which changes at each start. */
 int64_t docker_created_ms(const Orlop__TaskInfo *t);

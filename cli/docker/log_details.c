@@ -20,7 +20,7 @@ static void select_pairs(struct map *to, const char *names, Orlop__KeyValue *con
         ensure(map_set(&wanted, name, copy) == 0);
     for (size_t i = 0; i < n; i++)
         if (map_get(&wanted, pairs[i]->key))
-            ensure(map_set(to, pairs[i]->key, pairs[i]->value) == 0);
+            ensure(map_set(to, pairs[i]->key, str_writable(pairs[i]->value)) == 0);
     map_fini(&wanted);
 }
 

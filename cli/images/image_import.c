@@ -22,7 +22,7 @@
 enum { CHUNK_MAX = 64 << 10, ANSWER_MAX = 4 << 20, SHOW_MS = 200 };
 
 struct import {
-    char *source;
+    const char *source;
     const char *name; /* name NULL: what the archive says */
     struct client *client;
     struct bus_stream *stream; /* NULL: over */
@@ -121,25 +121,26 @@ static const struct bus_stream_ops ops = {on_data, on_end, on_writable, on_close
 
 /* All that an image can hold of DIR: owners, attributes (ACLs are some), links; nothing of other
  * file systems. Only files of a root file system may have holes: the blobs of a layout are hashed. */
-int image_import_pack_directory(char *dir, pid_t *ret_tar) {
+int image_import_pack_directory(const char *dir, pid_t *ret_tar) {
     auto_free char *layout = need(mem_printf("%s/oci-layout", dir));
     bool holes = access(layout, F_OK) < 0;
-    char *argv[] = {(char[]){"tar"},
-                    (char[]){"--create"},
-                    (char[]){"--file=-"},
-                    (char[]){"--format=pax"},
-                    (char[]){"--pax-option=delete=atime,delete=ctime"},
-                    (char[]){"--sort=name"},
-                    (char[]){"--numeric-owner"},
-                    (char[]){"--xattrs"},
-                    (char[]){"--xattrs-include=*"},
-                    (char[]){"--one-file-system"},
-                    (char[]){"--warning=no-file-ignored"}, /* sockets mean nothing in an image */
-                    (char[]){"--directory"},
-                    dir,
-                    (char[]){"."},
-                    holes ? (char[]){"--sparse"} : NULL,
-                    NULL};
+    const char *argv[] = {
+        (char[]){"tar"},
+        (char[]){"--create"},
+        (char[]){"--file=-"},
+        (char[]){"--format=pax"},
+        (char[]){"--pax-option=delete=atime,delete=ctime"},
+        (char[]){"--sort=name"},
+        (char[]){"--numeric-owner"},
+        (char[]){"--xattrs"},
+        (char[]){"--xattrs-include=*"},
+        (char[]){"--one-file-system"},
+        (char[]){"--warning=no-file-ignored"}, /* sockets mean nothing in an image */
+        (char[]){"--directory"},
+        dir,
+        (char[]){"."},
+        holes ? (char[]){"--sparse"} : NULL,
+        NULL};
     int fds[2];
     if (pipe2(fds, O_CLOEXEC) < 0) return -errno;
     const struct program_fd out = {fds[1], STDOUT_FILENO};
@@ -220,7 +221,7 @@ static int say_result(struct import *m, enum import_print says) {
     return info ? EXIT_OK : cli_fail(EXIT_FAILED, "malformed response from the scheduler");
 }
 
-static int transfer(struct import *m, char *name) {
+static int transfer(struct import *m, const char *name) {
     Orlop__ImageImportRequest q = ORLOP__IMAGE_IMPORT_REQUEST__INIT;
     if (name) q.name = name;
     q.built = m->built;
@@ -252,7 +253,7 @@ static int await_node(struct client *c) {
 }
 
 /* Only a built image has RET_DIGEST. */
-static int import(struct client *c, char *source, char *name, enum import_print says,
+static int import(struct client *c, const char *source, const char *name, enum import_print says,
                   char *ret_digest, bool *ret_no_space) {
     static struct import m; /* not for the stack */
     memset(&m, 0, sizeof m);
@@ -277,16 +278,17 @@ static int import(struct client *c, char *source, char *name, enum import_print 
     return r;
 }
 
-int image_import_run(struct client *c, char *source, char *name, enum import_print says) {
+int image_import_run(struct client *c, const char *source, const char *name,
+                     enum import_print says) {
     return import(c, source, name, says, NULL, NULL);
 }
 
-int image_import_built_result(struct client *c, char *source, char *name,
+int image_import_built_result(struct client *c, char *source, const char *name,
                               char ret_digest[static IMPORT_DIGEST_MAX], bool *ret_no_space) {
     return import(c, source, name, IMPORT_PRINT_NOTHING, ret_digest, ret_no_space);
 }
 
-int image_await_name(struct client *c, char *name, const char *digest) {
+int image_await_name(struct client *c, const char *name, const char *digest) {
     enum { TIMEOUT_MS = 30000, POLL_INTERVAL_MS = 50 };
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     q.name = name;

@@ -123,9 +123,9 @@ static void record_layer_progress(struct pull *p, const Orlop__ImagePullLayer *m
 }
 
 void image_make_printable(const Orlop__ImageInfo *m) {
-    char *texts[] = {m->digest, m->os, m->arch, m->platforms};
-    for (size_t i = 0; i < array_len(texts); i++) str_make_printable(texts[i], "");
-    for (size_t i = 0; i < m->n_names; i++) str_make_printable(m->names[i], "");
+    const char *texts[] = {m->digest, m->os, m->arch, m->platforms};
+    for (size_t i = 0; i < array_len(texts); i++) str_make_printable(str_writable(texts[i]), "");
+    for (size_t i = 0; i < m->n_names; i++) render_printable(m->names[i]);
 }
 
 static int on_transfer_response(void *ctx, const uint8_t *body, size_t len) {

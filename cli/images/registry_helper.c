@@ -23,9 +23,9 @@ static int run_helper(const char *name, const char *verb, const char *input,
         return err_say(err, -ENOPKG,
                        "%s, which Docker's config.json names for this registry, is not installed",
                        program);
-    char *argv[] = {program, need(mem_strdup(verb)), NULL};
+    const char *argv[] = {program, need(mem_strdup(verb)), NULL};
     r = program_capture(path, argv, input, HELPER_MS, out, ANSWER_MAX);
-    mem_free(argv[1]);
+    mem_free(str_writable(argv[1]));
     if (r == -ENOENT) /* the program exists, so its interpreter does not */
         return err_say(
             err, -ENOEXEC,

@@ -17,7 +17,7 @@ struct transfer_options {
     const char *policy;
 };
 
-static bool is_image_present(struct client *c, char *image, struct arena *a) {
+static bool is_image_present(struct client *c, const char *image, struct arena *a) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     Orlop__ImageInfo *answer;
     q.name = image;

@@ -145,7 +145,7 @@ static int init(struct cli *cli, struct client *c, const char *address, bool giv
     Orlop__ClusterInitRequest q = ORLOP__CLUSTER_INIT_REQUEST__INIT;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     const Orlop__Cluster *cluster = NULL;
-    q.address = (char *) (uintptr_t) address;
+    q.address = address;
     q.given = given;
     const pid_t agent = agent_restart_get_old_pid(cli);
     int r = pools_set(c, pools);

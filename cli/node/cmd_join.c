@@ -174,8 +174,8 @@ static int save_members(const struct join *j, const struct admission *a, struct 
     if (all.n_members) memcpy(list, all.members, all.n_members * sizeof *list);
     all.members = list;
     self.node = m->name;
-    self.address = (char *) (uintptr_t) address_with_port(
-        j->address ? j->address : host_from_ip(&a->own_address, ip), own);
+    self.address =
+        address_with_port(j->address ? j->address : host_from_ip(&a->own_address, ip), own);
     if (m->key.len) list[all.n_members++] = &self;
     int r = members_save(j->dir, &all, err);
     mem_free(list);

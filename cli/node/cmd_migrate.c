@@ -43,7 +43,7 @@ static void print_apps(json_t *apps, json_t *moves) {
     for (size_t i = 0; i < names.n; i++) {
         const json_t *app = json_object_get(apps, names.v[i]);
         const char *phase = schema_text(moves, names.v[i]);
-        str_make_printable(names.v[i], "");
+        str_make_printable(str_writable(names.v[i]), "");
         table_cell(&t, "%s", names.v[i]);
         table_cell(&t, "%s", !app ? "gone" : schema_flag(app, "Stack") ? "stack" : "compose");
         table_cell(&t, "%zu", json_array_size(json_object_get(app, "Services")));

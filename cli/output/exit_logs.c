@@ -40,7 +40,7 @@ static void on_timeout(void *ctx) {
 /* Collects the log lines that arrive before DEADLINE. */
 static void read_log(struct client *c, const Orlop__WhyLog *of, int64_t deadline, struct ask *k) {
     static const struct bus_stream_ops ops = {.data = on_data, .closed = on_closed};
-    char *names[] = {of->task};
+    const char *names[] = {of->task};
     int64_t left = deadline - clock_mono_ms();
     Orlop__LogsRequest q = ORLOP__LOGS_REQUEST__INIT;
     q.app = of->app;

@@ -48,7 +48,7 @@ static size_t leave_out(struct strv *lines, size_t n) {
     for (size_t k = 0; k < array_len(order); k++)
         for (size_t i = lines->n; i-- > 1 && lines->n - left > n;) {
             if (*lines->v[i] != FIRST_MARK + (int) order[k]) continue;
-            *lines->v[i] = LEFT_OUT;
+            *str_writable(lines->v[i]) = LEFT_OUT;
             left++;
         }
     return left;

@@ -31,8 +31,8 @@ void table_cell(struct table_out *t, const char *fmt, ...) {
     ensure(strv_take(&t->cells, text) == 0);
 }
 
-const char *render_printable(char *text) {
-    str_make_printable(text, "");
+const char *render_printable(const char *text) {
+    str_make_printable(str_writable(text), "");
     return text;
 }
 

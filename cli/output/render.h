@@ -24,8 +24,8 @@ void table_begin(struct table_out *t, const char *const *head, size_t columns);
 void table_cell(struct table_out *t, const char *fmt, ...) printf_like(2, 3);
 void table_print(struct table_out *t); /* and frees */
 
-/* Sanitizes untrusted TEXT in place for a terminal. */
-const char *render_printable(char *text);
+/* Sanitizes untrusted TEXT, usually a string of a response, in place for a terminal. */
+const char *render_printable(const char *text);
 /* Prints a sanitized line to stderr. */
 void render_message(const char *fmt, ...) printf_like(1, 2);
 

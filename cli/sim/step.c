@@ -153,7 +153,8 @@ static int parse_scale(struct line *l, struct step *ret) {
     q->services = need(arena_alloc(l->a, l->n * sizeof *q->services));
     for (size_t i = 1; i < l->n; i++) {
         Orlop__ScaleTo *to = new_message(l, Orlop__ScaleTo, orlop__scale_to__init);
-        const char *value = split_name_value(to->service = l->words[i]);
+        to->service = l->words[i];
+        const char *value = split_name_value(l->words[i]);
         if (!value || str_to_u32(value, UINT32_MAX, &to->replicas) < 0)
             return err_say(l->why, -EINVAL, "'%s' has no =NUMBER", to->service);
         q->services[q->n_services++] = to;

@@ -84,7 +84,7 @@ void str_make_printable(char *s, const char *keep) {
             *to++ = '?';
             continue;
         }
-        memmove(to, s, n);
+        if (to != s) memmove(to, s, n); /* a message may point to a string literal */
         to += n;
     }
     if (*to) *to = 0; /* "" may be a constant: an unset text of a message is */
@@ -144,7 +144,7 @@ int str_to_cidr4(const char *s, uint32_t *ret_addr, uint32_t *ret_prefix) {
 }
 
 void strv_fini(struct strv *l) {
-    for (size_t i = 0; i < l->n; i++) mem_free(l->v[i]);
+    for (size_t i = 0; i < l->n; i++) mem_free(str_writable(l->v[i]));
     mem_free(l->v);
     *l = (struct strv){0};
 }
@@ -185,7 +185,7 @@ uint64_t str_hash(const void *p, size_t n) {
     return h;
 }
 
-void str_join(char *const *v, size_t n, char *ret, size_t size) {
+void str_join(const char *const *v, size_t n, char *ret, size_t size) {
     size_t len = 0;
     for (size_t i = 0; i < n && len + 1 < size; i++) {
         int r = snprintf(ret + len, size - len, "%s%s", i ? " " : "", v[i]);

@@ -15,6 +15,11 @@ static inline bool str_eq(const char *a, const char *b) {
 static inline bool str_empty(const char *s) {
     return !s || !*s;
 }
+/* Casts const away. protobuf-c declares all strings const, although those of an unpacked message are writable unless
+ * they are empty. */
+static inline char *str_writable(const char *s) {
+    return (char *) (uintptr_t) s;
+}
 bool str_starts(const char *s, const char *prefix);
 bool str_ends(const char *s, const char *suffix);
 
@@ -29,7 +34,7 @@ size_t str_utf8(const char *s, size_t n, uint32_t *ret);
 /* Valid UTF-8 without NUL, surrogates or overlong forms. */
 bool str_is_utf8(const char *s, size_t n);
 /* Joins V with spaces, truncating at a character boundary. */
-void str_join(char *const *v, size_t n, char *ret, size_t size);
+void str_join(const char *const *v, size_t n, char *ret, size_t size);
 
 /* Replaces invalid UTF-8 and control characters (C0, DEL, C1) not in KEEP with '?', so that untrusted text cannot
  * control a terminal. Works in place; S may shrink. */
@@ -46,7 +51,7 @@ must_use int str_to_cidr4(const char *s, uint32_t *ret_addr, uint32_t *ret_prefi
 
 /* A NULL-terminated string vector. */
 struct strv {
-    char **v;
+    const char **v;
     size_t n;
     size_t cap;
 };
@@ -56,6 +61,10 @@ must_use int strv_add(struct strv *l, const char *s); /* copies */
 must_use int strv_take(struct strv *l, char *s);      /* TAKES S on success */
 bool strv_has(const struct strv *l, const char *s);
 void strv_sort(struct strv *l);
+/* Casts const away for exec and main-like functions, whose prototypes lack const. */
+static inline char **str_argv(const char *const *v) {
+    return (char **) (uintptr_t) v;
+}
 
 /* FNV-1a. Not collision-resistant. */
 uint64_t str_hash(const void *p, size_t n);

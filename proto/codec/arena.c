@@ -137,8 +137,8 @@ void *arena_unpack(struct arena *a, const ProtobufCMessageDescriptor *desc, cons
     return m && message_ok(m) ? m : NULL;
 }
 
-char **arena_copy_words(struct arena *a, char *const *v, size_t n) {
-    char **to = arena_alloc(a, (n + 1) * sizeof *to);
+const char **arena_copy_words(struct arena *a, const char *const *v, size_t n) {
+    const char **to = arena_alloc(a, (n + 1) * sizeof *to);
     for (size_t i = 0; to && i < n; i++)
         if (!(to[i] = arena_strdup(a, v[i]))) return NULL;
     return to;

@@ -44,7 +44,7 @@ must_use void *arena_unpack(struct arena *a, const ProtobufCMessageDescriptor *d
                             const void *data, size_t len);
 
 /* Deep-copies V into a NULL-terminated array. NULL: out of memory. */
-must_use char **arena_copy_words(struct arena *a, char *const *v, size_t n);
+must_use const char **arena_copy_words(struct arena *a, const char *const *v, size_t n);
 
 /* Deep copy into A by packing and unpacking. */
 must_use void *arena_copy(struct arena *a, const ProtobufCMessage *m);

@@ -23,7 +23,7 @@ static const struct backend {
 
 /* AWS's tools prefer AWS_REGION, but restic reads only AWS_DEFAULT_REGION. Files often set both. */
 static void add_credential(Orlop__BackupRepository *r, Orlop__KeyValue *m) {
-    static char region[] = "AWS_DEFAULT_REGION";
+    static const char region[] = "AWS_DEFAULT_REGION";
     if (str_eq(m->key, "AWS_REGION")) m->key = region;
     for (size_t i = 0; str_eq(m->key, region) && i < r->n_credentials; i++)
         if (str_eq(r->credentials[i]->key, region) && str_eq(r->credentials[i]->value, m->value))

@@ -39,7 +39,7 @@ static char *parse_credential_value(char *text) {
     return trim_blanks(text);
 }
 
-int credentials_file_next(struct credentials_file *f, char **ret_name, char **ret_value,
+int credentials_file_next(struct credentials_file *f, const char **ret_name, const char **ret_value,
                           struct err *err) {
     static const char replacement_character[] = "\xef\xbf\xbd";
     while (f->rest) {

@@ -12,7 +12,7 @@ struct credentials_file {
 };
 
 /* Returns 1 for a pair, 0 at the end, or -EINVAL. Messages never quote the file. */
-must_use int credentials_file_next(struct credentials_file *f, char **ret_name, char **ret_value,
-                                   struct err *err);
+must_use int credentials_file_next(struct credentials_file *f, const char **ret_name,
+                                   const char **ret_value, struct err *err);
 
 #endif

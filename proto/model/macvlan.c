@@ -26,7 +26,7 @@ Orlop__Macvlan *macvlan_copy(const Orlop__Macvlan *m) {
     if (!copy) return NULL;
     orlop__macvlan__init(copy);
     copy->parent = memcpy(copy + 1, m->parent, parent);
-    copy->mode = memcpy(copy->parent + parent, m->mode, mode);
+    copy->mode = memcpy((char *) (copy + 1) + parent, m->mode, mode);
     return copy;
 }
 

@@ -45,7 +45,8 @@ static bool mounted_contents_differ(const Orlop__App *a, const Orlop__App *b,
     return false;
 }
 
-bool revisions_differ(const Orlop__App *a, const Orlop__App *b, char *const *services, size_t n) {
+bool revisions_differ(const Orlop__App *a, const Orlop__App *b, const char *const *services,
+                      size_t n) {
     for (size_t i = 0; i < n; i++)
         if (!equal_except_replicas(revisions_find_service(a, services[i]),
                                    revisions_find_service(b, services[i])) ||

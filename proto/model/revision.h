@@ -11,7 +11,8 @@
 bool revisions_messages_equal(const ProtobufCMessage *a, const ProtobufCMessage *b);
 const Orlop__Service *revisions_find_service(const Orlop__App *app, const char *name); /* or NULL */
 /* Whether the N SERVICES (none: the whole apps) differ in more than replica counts. */
-bool revisions_differ(const Orlop__App *a, const Orlop__App *b, char *const *services, size_t n);
+bool revisions_differ(const Orlop__App *a, const Orlop__App *b, const char *const *services,
+                      size_t n);
 /* Whether both apps have the NOUN ("network", "volume", "secret" or "config") NAME, and it differs. */
 bool revisions_resource_changed(const Orlop__App *a, const Orlop__App *b, const char *noun,
                                 const char *name);

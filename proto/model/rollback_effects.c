@@ -207,7 +207,8 @@ static void compare_variables(const struct comparison *c, const Orlop__Service *
                               const Orlop__Service *next) {
     struct map removed = {0}, restored = {0};
     for (size_t i = 0; i < now->n_environment; i++)
-        if (map_set(&removed, now->environment[i]->key, now->environment[i]->value) < 0)
+        if (map_set(&removed, now->environment[i]->key, str_writable(now->environment[i]->value)) <
+            0)
             c->arena->exhausted = true;
 
     for (size_t i = 0; i < next->n_environment; i++) {

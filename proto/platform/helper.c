@@ -24,7 +24,7 @@ int helper_spawn(const char *const argv[], const struct program_fd *fds, size_t 
     char path[PROGRAM_PATH_MAX];
     int r = program_find(argv[0], helper_dir_in_build_tree(argv[0]), path, err);
     if (r < 0) return r;
-    r = program_spawn(path, (char *const *) (uintptr_t) argv, fds, n, false, ret);
+    r = program_spawn(path, argv, fds, n, false, ret);
     return r < 0 ? err_set(err, r, "cannot start %s", path) : 0;
 }
 

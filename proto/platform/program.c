@@ -14,6 +14,7 @@
 
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
+#include "proto/base/str.h"
 
 int program_find(const char *name, const char *built, char ret[static PROGRAM_PATH_MAX],
                  struct err *err) {
@@ -42,8 +43,8 @@ static int set_attributes(posix_spawnattr_t *attr, bool session) {
     return r ? r : posix_spawnattr_setsigdefault(attr, &all);
 }
 
-int program_spawn(const char *path, char *const argv[], const struct program_fd *fds, size_t n,
-                  bool session, pid_t *ret) {
+int program_spawn(const char *path, const char *const argv[], const struct program_fd *fds,
+                  size_t n, bool session, pid_t *ret) {
     posix_spawn_file_actions_t files;
     posix_spawnattr_t attr;
     int r = posix_spawn_file_actions_init(&files);
@@ -56,7 +57,7 @@ int program_spawn(const char *path, char *const argv[], const struct program_fd 
     for (size_t i = 0; !r && i < n; i++)
         r = posix_spawn_file_actions_adddup2(&files, fds[i].from, fds[i].to);
     if (!r) r = set_attributes(&attr, session);
-    if (!r) r = posix_spawn(ret, path, &files, &attr, argv, environ);
+    if (!r) r = posix_spawn(ret, path, &files, &attr, str_argv(argv), environ);
     posix_spawnattr_destroy(&attr);
     posix_spawn_file_actions_destroy(&files);
     return -r;
@@ -89,8 +90,8 @@ static int read_output(int fd, int64_t deadline_mono_ms, char *output, size_t si
 }
 
 /* ERRORS: OUTPUT has what comes on stderr, too; else that is ours. */
-static int run(const char *path, char *const argv[], const char *input, int timeout_ms, bool errors,
-               char *output, size_t size) {
+static int run(const char *path, const char *const argv[], const char *input, int timeout_ms,
+               bool errors, char *output, size_t size) {
     int in[2], out[2];
     pid_t pid;
     *output = 0;
@@ -114,12 +115,12 @@ static int run(const char *path, char *const argv[], const char *input, int time
     return WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
 }
 
-int program_run(const char *path, char *const argv[], const char *input, int timeout_ms,
+int program_run(const char *path, const char *const argv[], const char *input, int timeout_ms,
                 char *output, size_t size) {
     return run(path, argv, input, timeout_ms, true, output, size);
 }
 
-int program_capture(const char *path, char *const argv[], const char *input, int timeout_ms,
+int program_capture(const char *path, const char *const argv[], const char *input, int timeout_ms,
                     char *output, size_t size) {
     return run(path, argv, input, timeout_ms, false, output, size);
 }

@@ -23,16 +23,16 @@ struct program_fd {
 
 /* Starts PATH with our environment and no signal blocked or ignored. It inherits the standard descriptors and FDS
  * (dup2, in order). SESSION starts a new session. The caller reaps *RET. */
-must_use int program_spawn(const char *path, char *const argv[], const struct program_fd *fds,
+must_use int program_spawn(const char *path, const char *const argv[], const struct program_fd *fds,
                            size_t n, bool session, pid_t *ret);
 
 /* Runs PATH with INPUT (at most 64 KiB) on stdin, capturing the start of its output. Returns the exit code, 128 +
  * signal, or a negative errno; -ETIMEDOUT: it was killed. */
-must_use int program_run(const char *path, char *const argv[], const char *input, int timeout_ms,
-                         char *output, size_t size);
+must_use int program_run(const char *path, const char *const argv[], const char *input,
+                         int timeout_ms, char *output, size_t size);
 
 /* The same, but captures only stdout; stderr is inherited. */
-must_use int program_capture(const char *path, char *const argv[], const char *input,
+must_use int program_capture(const char *path, const char *const argv[], const char *input,
                              int timeout_ms, char *output, size_t size);
 
 /* NAME in an absolute directory of $PATH. -ENOENT. */

@@ -6,7 +6,7 @@
 #include "proto/base/str.h"
 #include "proto/model/value.h"
 
-static int check_names(char *const *list, size_t n, size_t *total, struct err *err) {
+static int check_names(const char *const *list, size_t n, size_t *total, struct err *err) {
     *total += n;
     if (*total > CHECK_SECCOMP_NAMES_MAX)
         return err_say(

@@ -211,7 +211,7 @@ static bool is_resolver_word(const char *s) {
     return n > 0 && n <= 253;
 }
 
-static int check_words(char *const *list, size_t n, const char *what, struct err *err) {
+static int check_words(const char *const *list, size_t n, const char *what, struct err *err) {
     for (size_t i = 0; i < n; i++)
         if (!is_resolver_word(list[i]))
             return err_say(err, -EINVAL, "%s \"%.80s\" is not valid", what, list[i]);
@@ -251,7 +251,7 @@ static int check_placement(const Orlop__Service *s, struct err *err) {
     return r;
 }
 
-static int check_leanings(char *const *list, size_t n, const char *key, struct err *err) {
+static int check_leanings(const char *const *list, size_t n, const char *key, struct err *err) {
     struct constraint c;
     int r = n > LIMIT_AFFINITIES
                 ? err_say(err, -EINVAL, "%zu items; at most %d", n, LIMIT_AFFINITIES)

@@ -40,7 +40,7 @@ static int check_count(size_t n, const char *what, struct err *err) {
     return err_say(err, -EINVAL, "%zu %s; the limit is %d", n, what, ROUTE_LIST_MAX);
 }
 
-int route_check_ip_ranges(char *const *ranges, size_t n, struct err *err) {
+int route_check_ip_ranges(const char *const *ranges, size_t n, struct err *err) {
     struct cidr range;
     for (size_t i = 0; i < n; i++)
         if (strlen(ranges[i]) >= ROUTE_RANGE_MAX || !cidr_parse(ranges[i], &range))
@@ -173,7 +173,7 @@ static int check_regex(const char *regex, const char *replacement, size_t *size,
                    ROUTE_OPTIONS_MAX >> 10);
 }
 
-static int check_regexes(char *const *regexes, size_t n, size_t *size, struct err *err) {
+static int check_regexes(const char *const *regexes, size_t n, size_t *size, struct err *err) {
     int e = check_count(n, "regular expressions", err);
     for (size_t i = 0; !e && i < n; i++) e = check_regex(regexes[i], "", size, err);
     return e;
@@ -187,7 +187,7 @@ static int check_regex_rules(Orlop__RouteRegexRule *const *rules, size_t n, size
     return e;
 }
 
-static int check_cors_names(char *const *names, size_t n, struct err *err) {
+static int check_cors_names(const char *const *names, size_t n, struct err *err) {
     size_t bytes = 0;
     for (size_t i = 0; i < n; i++) {
         if (!is_name(names[i]) && !str_eq(names[i], "*"))
@@ -221,8 +221,8 @@ const char *route_options_disabled_reason(const Orlop__RouteOptions *o) {
 }
 
 void route_options_disable_on_old_nodes(Orlop__RouteOptions *o) {
-    static char reason[] = "CORS and regular expressions need Orlop 0.5.0 on all schedulers: "
-                           "upgrade them, and deploy again";
+    static const char reason[] = "CORS and regular expressions need Orlop 0.5.0 on all schedulers: "
+                                 "upgrade them, and deploy again";
     if (route_options_need_v9(o)) o->closed = reason;
 }
 

@@ -23,7 +23,7 @@ const char *route_options_disabled_reason(const Orlop__RouteOptions *o);
 /* Makes the releases that would ignore one of O's options close the route instead. O is not valid without this. */
 void route_options_disable_on_old_nodes(Orlop__RouteOptions *o);
 
-must_use int route_check_ip_ranges(char *const *ranges, size_t n, struct err *err);
+must_use int route_check_ip_ranges(const char *const *ranges, size_t n, struct err *err);
 /* Rejects unknown formats, and costs at which one login would delay those of other apps. */
 must_use int route_check_password_hash(const char *hash, struct err *err);
 

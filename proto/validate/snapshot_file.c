@@ -77,7 +77,7 @@ int snap_bucket_parse(struct arena *a, const uint8_t *data, size_t len, Orlop__B
                       struct err *err) {
     static const char *const keys[] = {"url", "region", "access_key", "secret_key"};
     Orlop__Bucket b = ORLOP__BUCKET__INIT;
-    char **const values[] = {&b.url, &b.region, &b.access_key, &b.secret_key};
+    const char **const values[] = {&b.url, &b.region, &b.access_key, &b.secret_key};
     char *rest = arena_strndup(a, len ? (const char *) data : "", len);
     if (!rest) return err_set(err, -ENOMEM, "cannot read it");
     if (!str_is_utf8(rest, len)) return err_say(err, -EINVAL, "it is not UTF-8 text");
@@ -96,7 +96,7 @@ int snap_bucket_parse(struct arena *a, const uint8_t *data, size_t len, Orlop__B
     }
     int r = check_bucket(&b, err);
     if (r < 0) return r;
-    if (str_ends(b.url, "/")) b.url[strlen(b.url) - 1] = 0;
+    if (str_ends(b.url, "/")) str_writable(b.url)[strlen(b.url) - 1] = 0;
     *ret = b;
     return 0;
 }

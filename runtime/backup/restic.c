@@ -155,7 +155,8 @@ static int spawn_restic(struct restic_process *p, const char *setpriv) {
     for (int i = 0; !r && i < PASS__N; i++)
         r = posix_spawn_file_actions_adddup2(&files, p->passed[i],
                                              i <= PASS_ERR ? i : p->passed[i]);
-    if (!r) r = posix_spawn(&p->pid, setpriv, &files, &attr, p->argv.v, p->env.v);
+    if (!r)
+        r = posix_spawn(&p->pid, setpriv, &files, &attr, str_argv(p->argv.v), str_argv(p->env.v));
     posix_spawnattr_destroy(&attr);
     posix_spawn_file_actions_destroy(&files);
     return -r;

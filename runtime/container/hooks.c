@@ -14,6 +14,7 @@
 #include "child.h"
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
+#include "proto/base/str.h"
 #include "proto/platform/sys.h"
 
 enum { WORDS_MAX = LIMIT_HOOK_WORDS, SAID_MAX = 120, STATE_MAX = 1024 };
@@ -29,13 +30,13 @@ struct hook {
 /* --- in the hook's process: nothing of the container's is its own, neither variables nor folder
  * --- */
 
-static void list(char **ret, char *const *v, size_t n) {
+static void list(const char **ret, const char *const *v, size_t n) {
     for (size_t i = 0; i < n; i++) ret[i] = v[i];
     ret[n] = NULL;
 }
 
 [[noreturn]] static void become(const struct child *c, const struct hook *h) {
-    char *argv[WORDS_MAX + 1], *env[WORDS_MAX + 1], *own[] = {h->what->path, NULL};
+    const char *argv[WORDS_MAX + 1], *env[WORDS_MAX + 1], *own[] = {h->what->path, NULL};
     sigset_t none;
     list(argv, h->what->args, h->what->n_args);
     list(env, h->what->env, h->what->n_env);
@@ -45,7 +46,7 @@ static void list(char **ret, char *const *v, size_t n) {
     if (dup2(h->state[0], 0) == 0 && dup2(c->null, 1) == 1 && dup2(h->said[1], 2) == 2 &&
         sys_close_range(3, ~0u, 0) == 0 && sigprocmask(SIG_SETMASK, &none, NULL) == 0 &&
         chdir("/") == 0)
-        (void) execve(h->what->path, *argv ? argv : own, env);
+        (void) execve(h->what->path, str_argv(*argv ? argv : own), str_argv(env));
     const char *why = err_text(errno);
     (void) !write(2, why, strlen(why));
     _exit(127);

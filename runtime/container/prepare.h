@@ -56,8 +56,8 @@ must_use int prepare_filesystem(const char *type, const char *source, const char
 
 /* The default capability set plus ADD minus DROP (names as in the manifest; "ALL"). -EINVAL names
  * the unknown one. */
-must_use int prepare_caps(char *const *add, size_t n_add, char *const *drop, size_t n_drop,
-                          uint64_t *ret, struct err *err);
+must_use int prepare_caps(const char *const *add, size_t n_add, const char *const *drop,
+                          size_t n_drop, uint64_t *ret, struct err *err);
 
 /* The default seccomp profile for a capability set, compiled (libseccomp) into a memfd of struct
  * sock_filter[]; compiled once per set and kept, the fd is a duplicate for the caller. */

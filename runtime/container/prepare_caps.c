@@ -14,7 +14,7 @@ static uint64_t available_caps(void) {
     return caps;
 }
 
-static int collect(char *const *names, size_t n, uint64_t *ret, struct err *err) {
+static int collect(const char *const *names, size_t n, uint64_t *ret, struct err *err) {
     uint64_t bits, all = 0;
     for (size_t i = 0; i < n; i++) {
         int r = os_capability(names[i], &bits, err);
@@ -27,8 +27,8 @@ static int collect(char *const *names, size_t n, uint64_t *ret, struct err *err)
 
 /* The usual reading of add and drop: ALL in one of them is the base that the other's names change.
  */
-int prepare_caps(char *const *add, size_t n_add, char *const *drop, size_t n_drop, uint64_t *ret,
-                 struct err *err) {
+int prepare_caps(const char *const *add, size_t n_add, const char *const *drop, size_t n_drop,
+                 uint64_t *ret, struct err *err) {
     uint64_t plus, minus, have = available_caps();
     int r = collect(add, n_add, &plus, err);
     if (r == 0) r = collect(drop, n_drop, &minus, err);

@@ -10,8 +10,8 @@
 
 enum { ENV_SPARE = 3 }; /* HOME, PATH, TERM */
 
-int process__init(struct process *p, char **argv, size_t n_argv, char **env, size_t n_env,
-                  struct err *err) {
+int process__init(struct process *p, const char **argv, size_t n_argv, const char **env,
+                  size_t n_env, struct err *err) {
     *p = (struct process){.stdio = {-1, -1, -1}, .status_fd = -1, .go_fd = -1};
     if (n_argv == 0 || str_empty(argv[0])) return err_say(err, -EINVAL, "no command specified");
     if (n_argv > PROCESS_STRINGS_MAX || n_env > PROCESS_STRINGS_MAX)
@@ -47,7 +47,7 @@ size_t process__strings_room(size_t n_argv, size_t n_env) {
 /* The room, all zero, is there already when the child has no memory of its own. */
 int process__take_strings(struct process *p, struct err *err) {
     size_t room = process__strings_room(p->n_argv, p->n_env);
-    char **all = p->strings ? p->strings : p->few;
+    const char **all = p->strings ? p->strings : p->few;
     if (!p->strings && room > sizeof p->few)
         all = mmap(NULL, room, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     if (all == MAP_FAILED) return err_set(err, -errno, "arguments");

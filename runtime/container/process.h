@@ -24,14 +24,14 @@ struct sock_filter;
 
 struct process {
     /* given; borrowed until process__take_strings() */
-    char **argv;
-    char **env; /* then with free slots behind the last for HOME, PATH and TERM */
+    const char **argv;
+    const char **env; /* then with free slots behind the last for HOME, PATH and TERM */
     size_t n_argv, n_env;
     const char *cwd, *user;
     const char *apparmor; /* profile; "" = none */
     const uint32_t *extra_groups;
     size_t n_extra_groups;
-    char *const *group_names; /* looked up in the container's own /etc/group */
+    const char *const *group_names; /* looked up in the container's own /etc/group */
     size_t n_group_names;
     uint64_t capabilities;
     bool no_new_privs;
@@ -49,13 +49,13 @@ struct process {
     struct user_identity who;
     char path[PATH_MAX];
     char home[USER_HOME_MAX + 8];
-    char *few[PROCESS_STRINGS_FEW]; /* inline storage for a short argv and env */
-    char **strings; /* room for all of them, process__strings_room(); NULL: FEW, or mapped */
+    const char *few[PROCESS_STRINGS_FEW]; /* inline storage for a short argv and env */
+    const char **strings; /* room for all of them, process__strings_room(); NULL: FEW, or mapped */
 };
 
 /* Borrows ARGV and ENV. */
-must_use int process__init(struct process *p, char **argv, size_t n_argv, char **env, size_t n_env,
-                           struct err *err);
+must_use int process__init(struct process *p, const char **argv, size_t n_argv, const char **env,
+                           size_t n_env, struct err *err);
 
 /* Selects the descriptors of FDS that the program inherits. */
 must_use int process__keep(struct process *p, const int32_t *keep, size_t n_keep, const int *fds,

@@ -72,7 +72,7 @@ static bool ends_as_on_windows(const char *path) {
 }
 
 int program__exec(const struct process *p, struct err *err) {
-    (void) execve(p->path, p->argv, p->env);
+    (void) execve(p->path, str_argv(p->argv), str_argv(p->env));
     int e = errno;
     if (e == ENOENT && ends_as_on_windows(p->path))
         return err_say(

@@ -14,6 +14,7 @@
 #include "criu.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "proto/platform/sys.h"
 
 enum { RESUME_TIMEOUT_S = 25 }; /* below the agent's start timeout */
@@ -49,9 +50,8 @@ const struct child_phase resume__phases[] = {
 /* clang-format on */
 
 [[noreturn]] static void exec_criu_helper(const struct child *c, int answer) {
-    static char verb[] = "resume";
     const Orlop__SandboxMemory *m = c->spec->memory;
-    char *argv[] = {m->helper, verb, m->criu, NULL}, *env[] = {m->path, NULL};
+    const char *argv[] = {m->helper, "resume", m->criu, NULL}, *env[] = {m->path, NULL};
     int fds[] = {answer, c->fds[m->fd_folder], c->root};
     sigset_t none;
     bool ok = prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0) == 0;
@@ -62,7 +62,7 @@ const struct child_phase resume__phases[] = {
     sigemptyset(&none);
     if (ok && sys_close_range(CRIU_FREEZER, ~0u, 0) == 0 &&
         sigprocmask(SIG_SETMASK, &none, NULL) == 0)
-        (void) execve(*argv, argv, env);
+        (void) execve(*argv, str_argv(argv), str_argv(env));
     _exit(127);
 }
 

@@ -62,12 +62,12 @@ int run_begin(struct run *r, const char *criu, const char *verb, struct err *err
     return make_work_dir(err);
 }
 
-[[noreturn]] static void exec_criu(char **argv, int log, bool mortal) {
+[[noreturn]] static void exec_criu(const char **argv, int log, bool mortal) {
     static char path[] = "PATH=" CRIU_WORK_DIR "/bin";
     int null = open("/dev/null", O_RDONLY | O_CLOEXEC);
     if ((!mortal || prctl(PR_SET_PDEATHSIG, SIGKILL) == 0) && dup2(null, 0) == 0 &&
         dup2(log, 1) == 1 && dup2(log, 2) == 2)
-        (void) execve(*argv, argv, (char *[]){path, NULL});
+        (void) execve(*argv, str_argv(argv), (char *[]){path, NULL});
     dprintf(log, "%s: %s\n", *argv, err_text(errno));
     _exit(127);
 }

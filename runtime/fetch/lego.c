@@ -134,7 +134,7 @@ static int spawn_lego(const struct lego *l, const char *const *argv, const char 
     if (dup2(in, STDIN_FILENO) >= 0 && dup2(log, STDOUT_FILENO) >= 0 &&
         dup2(log, STDERR_FILENO) >= 0 && prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 &&
         getppid() == parent)
-        execve(l->path, (char *const *) (uintptr_t) argv, l->env.v);
+        execve(l->path, str_argv(argv), str_argv(l->env.v));
     dprintf(log, "cannot execute %s: %s\n", l->path, err_text(-errno));
     _exit(127);
 }

@@ -41,7 +41,8 @@ static int boot_and_serve(struct err *err) {
 
 int main(int argc, char **argv) {
     struct err err = {0};
-    if (argc > 0 && str_eq(argv[0], SANDBOX_DAEMON)) return sandbox_daemon_main(argv + 1);
+    if (argc > 0 && str_eq(argv[0], SANDBOX_DAEMON))
+        return sandbox_daemon_main((const char **) (void *) (argv + 1));
     if (getpid() != 1) {
         (void) fputs("orlop-guest is the init of a micro-VM: orlop starts it there\n", stderr);
         return 2;

@@ -68,7 +68,8 @@ static void insert_by_depth(struct request *q, Orlop__SandboxMount *m) {
 }
 
 /* Takes ownership of FD, which may be a negative errno from opening it. */
-static int add_detached_mount(struct request *q, int fd, char *target, bool file, struct err *err) {
+static int add_detached_mount(struct request *q, int fd, const char *target, bool file,
+                              struct err *err) {
     if (fd < 0) return err_wrap(err, fd, "mount %s", target);
     Orlop__SandboxMount *m = arena_alloc(q->arena, sizeof *m);
     if (!m) {

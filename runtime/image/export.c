@@ -210,7 +210,7 @@ static int finish_documents(struct image_export *e, struct err *err) {
     return r < 0 ? err_set(err, r, "cannot export the image") : 0;
 }
 
-static int create_export(struct image_store *s, char *const *names, size_t n, bool named,
+static int create_export(struct image_store *s, const char *const *names, size_t n, bool named,
                          struct image_export **ret, struct err *err) {
     struct image_export *e = mem_zalloc(sizeof *e);
     if (!e) return err_set(err, -ENOMEM, "cannot export the image");
@@ -245,7 +245,8 @@ int image_export_seek(struct image_export *e, uint64_t from, struct err *err) {
 int image_export_open(struct image_store *s, const char *digest, uint64_t from,
                       struct image_export **ret, struct err *err) {
     struct image_export *e;
-    char copy[IMAGE_DIGEST_MAX], *names[] = {copy};
+    char copy[IMAGE_DIGEST_MAX];
+    const char *names[] = {copy};
     snprintf(copy, sizeof copy, "%s", digest);
     int r = create_export(s, names, 1, false, &e, err);
     if (r < 0) return r;
@@ -279,7 +280,7 @@ int image_export_list_blobs(struct image_store *s, const char *digest,
     return 0;
 }
 
-int image_export_open_named(struct image_store *s, char *const *names, size_t n,
+int image_export_open_named(struct image_store *s, const char *const *names, size_t n,
                             struct image_export **ret, struct err *err) {
     return create_export(s, names, n, true, ret, err);
 }

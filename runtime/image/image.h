@@ -127,7 +127,7 @@ struct image_export;
 must_use int image_export_open(struct image_store *s, const char *digest, uint64_t from,
                                struct image_export **ret, struct err *err);
 /* The images NAMES (or digests) with their names, for `docker load` as well. */
-must_use int image_export_open_named(struct image_store *s, char *const *names, size_t n,
+must_use int image_export_open_named(struct image_store *s, const char *const *names, size_t n,
                                      struct image_export **ret, struct err *err);
 /* Reads N bytes, or fewer at the end. Returns 0 at EOF. */
 must_use ssize_t image_export_read(struct image_export *e, void *buf, size_t n, struct err *err);
@@ -261,7 +261,7 @@ enum image_garbage {
 struct image_prune {
     const struct strv *in_use;
     uint64_t takes; /* image_takes() when IN_USE was collected */
-    char *const *keep;
+    const char *const *keep;
     size_t n_keep;
     const struct strv *only; /* restrict to these digests; NULL: all */
     bool all;
@@ -295,7 +295,7 @@ struct image_usage {
 };
 /* Images that are measured together, so that what they share counts once. The store need not have them. */
 struct image_group {
-    char *const *digests;
+    const char *const *digests;
     size_t n_digests;
     struct image_usage usage; /* zero it; its two sizes are the result */
 };

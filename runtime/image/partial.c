@@ -63,7 +63,7 @@ int image__partial_acquire(struct image_store *s, struct image_part p, int *ret_
     pthread_mutex_lock(&s->mutex);
     int r = strv_has(&s->loading, name) ? -EBUSY : strv_add(&s->loading, name);
     int fd = r < 0 ? r : open_partial_file(s, name);
-    if (r == 0 && fd < 0) mem_free(s->loading.v[--s->loading.n]);
+    if (r == 0 && fd < 0) mem_free(str_writable(s->loading.v[--s->loading.n]));
     if (r == 0 && fd < 0) s->loading.v[s->loading.n] = NULL;
     pthread_mutex_unlock(&s->mutex);
     if (fd == -EBUSY) return fd; /* the caller waits */
@@ -81,7 +81,7 @@ void image__partial_release(struct image_store *s, struct image_part p, int *fd,
     pthread_mutex_lock(&s->mutex);
     while (i < l->n && !str_eq(l->v[i], name)) i++;
     ensure(i < l->n);
-    mem_free(l->v[i]);
+    mem_free(str_writable(l->v[i]));
     l->v[i] = l->v[--l->n];
     l->v[l->n] = NULL;
     if (!keep || (fstat(*fd, &st) == 0 && st.st_size == 0)) remove_partial_file(s, name);

@@ -471,7 +471,8 @@ int image_quota_charge(struct image_store *s, const struct image_quota *share,
     return r;
 }
 
-void image__quota_try_charge(struct image_store *s, const struct image_quota *share, char *digest) {
+void image__quota_try_charge(struct image_store *s, const struct image_quota *share,
+                             const char *digest) {
     (void) image_quota_charge(s, share, &(struct strv){.v = &digest, .n = 1}, false, NULL);
 }
 

@@ -28,7 +28,8 @@ bool image__quota_uses_vm_disk(struct image_store *s, const struct image_quota *
 must_use int image__quota_list_pulled_layers(struct image_store *s, const struct image_quota *share,
                                              struct strv *ret);
 /* Protects DIGEST, if it fits the quota, from other tenants' evictions until the waiting task starts. */
-void image__quota_try_charge(struct image_store *s, const struct image_quota *share, char *digest);
+void image__quota_try_charge(struct image_store *s, const struct image_quota *share,
+                             const char *digest);
 /* Makes HEX public and uncharged, after an administrator has added or tagged it. */
 void image__quota_make_shared(struct image_store *s, const char *hex);
 /* As image__import_commit; an image that was not here is the tenant's from now on. Under ingest. */

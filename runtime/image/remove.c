@@ -34,7 +34,7 @@ void image_release(struct image_store *s, const char *digest) {
     size_t i = 0;
     while (i < h->n && !str_eq(h->v[i], digest)) i++;
     ensure(i < h->n);
-    mem_free(h->v[i]);
+    mem_free(str_writable(h->v[i]));
     h->v[i] = h->v[--h->n];
     h->v[h->n] = NULL;
     pthread_mutex_unlock(&s->mutex);
@@ -61,7 +61,7 @@ uint64_t image_takes(const struct image_store *s) {
     return s->takes;
 }
 
-int image__set_add(struct map *set, char *const *digests, size_t n) {
+int image__set_add(struct map *set, const char *const *digests, size_t n) {
     int r = 0;
     for (size_t i = 0; r == 0 && i < n; i++) r = map_set(set, digests[i], set);
     return r;

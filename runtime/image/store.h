@@ -58,7 +58,7 @@ must_use int image__store_find(struct image_store *s, const char *text, struct i
                                char **ret_full, struct err *err);
 
 /* Adds DIGESTS to a hash set, since tenants can make these lists long. -ENOMEM. */
-must_use int image__set_add(struct map *set, char *const *digests, size_t n);
+must_use int image__set_add(struct map *set, const char *const *digests, size_t n);
 /* A task is about to run from the image HEX. False: there is none. Under mutex. */
 bool image__note_take(struct image_store *s, const char *hex);
 /* True if HEX is in IN_USE, was taken since TAKES, or is held. Requires the mutex. */

@@ -33,14 +33,14 @@ int keeper_client_fd(const struct keeper_client *c) {
     return c->fd;
 }
 
-static size_t bytes_of(char *const *words, size_t n) {
+static size_t bytes_of(const char *const *words, size_t n) {
     size_t sum = 0;
     for (size_t i = 0; i < n && sum <= LIMIT_COMMAND_BYTES; i++) sum += strlen(words[i]) + 1;
     return sum;
 }
 
-int keeper_client_check(char *const *argv, size_t n_argv, char *const *env, size_t n_env,
-                        struct err *err) {
+int keeper_client_check(const char *const *argv, size_t n_argv, const char *const *env,
+                        size_t n_env, struct err *err) {
     if (n_argv > LIMIT_WORDS)
         return err_say(err, -E2BIG, "the command has %zu arguments; at most %d", n_argv,
                        LIMIT_WORDS);

@@ -19,8 +19,8 @@ int keeper_client_fd(const struct keeper_client *c);
 
 /* Checks a command's size (-E2BIG). The keeper disconnects on an oversized packet, which would fail other requests
  * too. */
-must_use int keeper_client_check(char *const *argv, size_t n_argv, char *const *env, size_t n_env,
-                                 struct err *err);
+must_use int keeper_client_check(const char *const *argv, size_t n_argv, const char *const *env,
+                                 size_t n_env, struct err *err);
 
 /* FDS are borrowed. */
 must_use int keeper_client_send(struct keeper_client *c, const Orlop__KeeperRequest *req,

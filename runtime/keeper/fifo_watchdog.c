@@ -65,8 +65,8 @@ static bool main_thread_is_blocked(void) {
 /* If this fails, the caller retries. */
 static void run_unblock_helper(struct target *t, bool wide) {
     char program[] = "orlop-keeper", role[] = UNBLOCK_ROLE, flag[] = UNBLOCK_WIDE;
-    char *argv[] = {program, role, t->fifo_dir, t->cgroup_parent, t->cgroup, wide ? flag : NULL,
-                    NULL};
+    const char *argv[] = {
+        program, role, t->fifo_dir, t->cgroup_parent, t->cgroup, wide ? flag : NULL, NULL};
     pid_t pid;
     if (program_spawn("/proc/self/exe", argv, NULL, 0, false, &pid) == 0)
         (void) program_wait(pid); /* the main thread may reap it first */

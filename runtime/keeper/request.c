@@ -63,7 +63,7 @@ static bool ifname_ok(const char *s) {
     return n > 0 && n <= IFNAME_LEN_MAX && *s != '.' && name_chars(s, "._-");
 }
 
-static bool env_ok(char *const *env, size_t n) {
+static bool env_ok(const char *const *env, size_t n) {
     for (size_t i = 0; i < n; i++) {
         const char *eq = strchr(env[i], '=');
         if (!eq || eq == env[i]) return false;
@@ -71,8 +71,8 @@ static bool env_ok(char *const *env, size_t n) {
     return true;
 }
 
-static int check_command(const struct check *c, char *const *argv, size_t n_argv, char *const *env,
-                         size_t n_env) {
+static int check_command(const struct check *c, const char *const *argv, size_t n_argv,
+                         const char *const *env, size_t n_env) {
     if (n_argv == 0 || n_argv > LIMIT_WORDS || str_empty(argv[0])) return bad(c, "argv");
     if (n_env > LIMIT_WORDS || !env_ok(env, n_env)) return bad(c, "env");
     return 0;

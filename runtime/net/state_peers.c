@@ -191,7 +191,7 @@ static int add_peers(struct net__state *s, const struct net_config *cfg,
 
 /* Returns NULL if the node is down or unusable. */
 static const struct net__peer *peer_named(const struct net__state *s, const struct peers *peers,
-                                          char *node) {
+                                          const char *node) {
     Orlop__ViewPeer key = {.node = node};
     const Orlop__ViewPeer *probe = &key, *const * found;
     found = peers->n ? bsearch(&probe, peers->v, peers->n, sizeof *peers->v, by_name) : NULL;

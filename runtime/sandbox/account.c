@@ -109,7 +109,7 @@ static int set_variable(struct strv *env, const char *name, size_t name_len, con
     auto_free char *entry = mem_printf("%.*s=%s", (int) name_len, name, value);
     for (size_t i = 0; entry && i < env->n; i++) {
         if (strncmp(env->v[i], entry, name_len + 1) != 0) continue;
-        mem_free(env->v[i]);
+        mem_free(str_writable(env->v[i]));
         env->v[i] = steal_ptr(&entry);
         return 0;
     }
@@ -140,7 +140,8 @@ int account_environment(const struct account *a, json_t *more, struct strv *ret,
     return r < 0 ? err_set(err, r, "cannot set the environment variables") : 0;
 }
 
-int account_exec(const struct account *a, const char *directory, char **argv, char **env) {
+int account_exec(const struct account *a, const char *directory, const char **argv,
+                 const char **env) {
     sigset_t none;
     sigemptyset(&none);
     (void) signal(SIGPIPE, SIG_DFL);
@@ -149,7 +150,7 @@ int account_exec(const struct account *a, const char *directory, char **argv, ch
     if (chdir(directory) < 0 || setgroups(a->id.n_groups, a->id.groups) < 0 ||
         setgid(a->id.gid) < 0 || setuid(a->id.uid) < 0)
         return -errno;
-    environ = env;
-    execvp(argv[0], argv);
+    environ = str_argv(env);
+    execvp(argv[0], str_argv(argv));
     return -errno;
 }

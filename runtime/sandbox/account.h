@@ -38,6 +38,7 @@ must_use int account_make_parents(const struct account *a, const char *path, str
 must_use int account_environment(const struct account *a, json_t *more, struct strv *ret,
                                  struct err *err);
 /* Executes ARGV as A, with default signal handling. Safe after fork. Returns only a negative errno. */
-int account_exec(const struct account *a, const char *directory, char **argv, char **env);
+int account_exec(const struct account *a, const char *directory, const char **argv,
+                 const char **env);
 
 #endif

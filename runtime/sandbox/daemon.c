@@ -94,7 +94,7 @@ static void *serve_connection(void *arg) {
 
 /* --- PID 1 --- */
 
-static int run_command(const char *user, char **argv) {
+static int run_command(const char *user, const char **argv) {
     struct account a;
     struct err err = {0};
     struct strv env = {0};
@@ -107,7 +107,6 @@ static int run_command(const char *user, char **argv) {
 
 /* Returns its PID, or -1. */
 static pid_t run_start_command(void) {
-    static char login[] = "-lc";
     struct account a;
     (void) unlink(START_FAILURE_FILE);
     (void) unlink(SANDBOX_START_LOG);
@@ -119,7 +118,7 @@ static pid_t run_start_command(void) {
 
     int log = open(SANDBOX_START_LOG, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
     if (log < 0 || dup2(log, 1) < 0 || dup2(log, 2) < 0 || setsid() < 0) _exit(1);
-    _exit(run_command("", (char *[]){spawn_find_shell(), login, command, NULL}));
+    _exit(run_command("", (const char *[]){spawn_find_shell(), "-lc", command, NULL}));
 }
 
 static void record_end_of_start_command(int wait_status) {
@@ -155,7 +154,7 @@ static int run_init(void) {
     return 0;
 }
 
-int sandbox_daemon_main(char **args) {
+int sandbox_daemon_main(const char **args) {
     if (args[0] && args[1]) return run_command(args[0], args + 1);
     if (!args[0] && getpid() == 1) return run_init();
     dprintf(2, "usage: sandboxd USER COMMAND...\n");

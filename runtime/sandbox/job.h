@@ -36,7 +36,7 @@ void job_printf(struct job *j, const char *fmt, ...) printf_like(2, 3);
 
 struct job_command {
     const struct account *as;
-    char **argv;
+    const char **argv;
     int64_t deadline_ms; /* monotonic; 0: none */
     struct buf *output;  /* gets it, as far as it fits; NULL: the log does */
 };

@@ -65,7 +65,7 @@ static int repeat_until_ready(struct job *j, const struct job_command *c, struct
 }
 
 static int await_ready(struct job *j, struct err *err) {
-    static char login[] = "-lc";
+    static const char login[] = "-lc";
     auto_account struct account a = {0};
     struct buf output;
     if (account_load("", &a, err) < 0) return -EINVAL;
@@ -74,7 +74,8 @@ static int await_ready(struct job *j, struct err *err) {
 
     const json_int_t patience_ms = json_integer_value(json_object_get(a.settings, "ready_ms"));
     const struct job_command c = {.as = &a,
-                                  .argv = (char *[]){spawn_find_shell(), login, command, NULL},
+                                  .argv =
+                                      (const char *[]){spawn_find_shell(), login, command, NULL},
                                   .deadline_ms = clock_mono_ms() + patience_ms,
                                   .output = &output};
     buf_init(&output, OUTPUT_BYTES);

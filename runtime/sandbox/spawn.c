@@ -125,7 +125,7 @@ int spawn_command(const struct request *q, struct spawned *ret, struct err *err)
     return r;
 }
 
-int spawn_with_joined_output(const struct account *a, char **argv, struct spawned *ret,
+int spawn_with_joined_output(const struct account *a, const char **argv, struct spawned *ret,
                              struct err *err) {
     struct command c = {.account = *a, .argv.v = argv, .stdio = {-1, -1, -1}};
     *ret = (struct spawned){.pidfd = -1, .input = -1, .output = {-1, -1}};

@@ -18,8 +18,8 @@ struct spawned {
 
 must_use int spawn_command(const struct request *q, struct spawned *ret, struct err *err);
 /* Runs ARGV as A in its default directory, without input. Both output streams go to output[0]. */
-must_use int spawn_with_joined_output(const struct account *a, char **argv, struct spawned *ret,
-                                      struct err *err);
+must_use int spawn_with_joined_output(const struct account *a, const char **argv,
+                                      struct spawned *ret, struct err *err);
 void spawned_close(struct spawned *s);
 /* Applies the `pty.size` of MESSAGE to a terminal. */
 must_use int spawn_resize_terminal(int master, const json_t *message);

@@ -51,7 +51,7 @@ int vm_boot_open(const char *directory, const char *kernel, struct vm_boot *ret,
     auto_free char *own_kernel = kernel ? mem_strdup(kernel) : NULL;
     if (!own_directory || (kernel && !own_kernel))
         return err_set(err, -ENOMEM, "cannot start %s", name);
-    char *argv[] = {name, own_directory, guest, own_kernel, NULL};
+    const char *argv[] = {name, own_directory, guest, own_kernel, NULL};
     r = program_run(program, argv, "", TIMEOUT_MS, output, sizeof output);
     bool reads_disks = str_ends(output, "\nreads-disks\n");
     output[strcspn(output, "\n")] = 0;

@@ -45,7 +45,7 @@ int vm_parse_version(const char *text) {
 }
 
 static int check_version(char *output, struct err *err) {
-    char option[] = "--version", *argv[] = {qemu, option, NULL};
+    const char *argv[] = {qemu, "--version", NULL};
     int r = program_capture(qemu, argv, "", TIMEOUT_MS, output, OUTPUT_MAX);
     if (r < 0) return err_set(err, r, "%s", qemu);
     int major = vm_parse_version(output);
@@ -57,7 +57,7 @@ static int check_version(char *output, struct err *err) {
 static int add_libraries(char *output, struct strv *ret, struct err *err) {
     /* QEMU runs without our LD_LIBRARY_PATH, so the list must ignore it too. */
     char list[] = "--list", library_path[] = "--library-path", none[] = "";
-    char *argv[] = {loader, library_path, none, list, qemu, NULL};
+    const char *argv[] = {loader, library_path, none, list, qemu, NULL};
     int r = program_capture(loader, argv, "", TIMEOUT_MS, output, OUTPUT_MAX);
     if (r > 0) r = -ENOEXEC;
     if (r == 0) r = vm_parse_libraries(output, ret);

@@ -145,8 +145,8 @@ void vm_load_kvm_module(void) {
     enum { VMX_BIT = 5, SVM_BIT = 2, TIMEOUT_MS = 30000 };
     const bool intel = has_cpuid_ecx_bit(1, VMX_BIT);
     if (!intel && !has_cpuid_ecx_bit(0x80000001, SVM_BIT)) return;
-    char *const argv[] = {(char[]){"/sbin/modprobe"}, (char[]){"-b"},
-                          intel ? (char[]){"kvm_intel"} : (char[]){"kvm_amd"}, NULL};
+    const char *const argv[] = {(char[]){"/sbin/modprobe"}, (char[]){"-b"},
+                                intel ? (char[]){"kvm_intel"} : (char[]){"kvm_amd"}, NULL};
     char output[256];
     /* vm_check_kvm_works() reports the result. */
     (void) program_run(argv[0], argv, "", TIMEOUT_MS, output, sizeof output);

@@ -128,7 +128,7 @@ static int prepare_disks(const Orlop__VmOrder *o, struct disks *d, struct launch
 
 /* --- QEMU --- */
 
-[[noreturn]] static void exec_qemu(const struct vmm_ops *vmm, char *const argv[],
+[[noreturn]] static void exec_qemu(const struct vmm_ops *vmm, const char *const argv[],
                                    const struct pairs *p, const Orlop__VmOrder *o,
                                    const struct disks *d, int memory) {
     struct err err = {0};

@@ -353,8 +353,8 @@ int vm_sandbox_enter(const struct vm_sandbox_options *o, struct err *err) {
     return r;
 }
 
-int vm_sandbox_exec(const char *program, char *const argv[], const struct vm_sandbox_options *o,
-                    struct err *err) {
+int vm_sandbox_exec(const char *program, const char *const argv[],
+                    const struct vm_sandbox_options *o, struct err *err) {
     static char *const no_environment[] = {NULL};
     struct vm_sandbox_key key = {{0}};
     int r = apply_rlimits_and_seccomp(o, &key, err);

@@ -34,7 +34,7 @@ struct vm_sandbox_options {
 must_use int vm_sandbox_enter(const struct vm_sandbox_options *o, struct err *err);
 
 /* Execs PROGRAM in the sandbox, without an environment. Returns only on failure. */
-int vm_sandbox_exec(const char *program, char *const argv[], const struct vm_sandbox_options *o,
-                    struct err *err);
+int vm_sandbox_exec(const char *program, const char *const argv[],
+                    const struct vm_sandbox_options *o, struct err *err);
 
 #endif

@@ -36,8 +36,8 @@
 #include "write.h"
 
 /* What the log does not ask again. */
-static int admit_app(const struct sched *s, const Orlop__App *app, char *const *only, size_t n_only,
-                     struct arena *a, struct err *why) {
+static int admit_app(const struct sched *s, const Orlop__App *app, const char *const *only,
+                     size_t n_only, struct arena *a, struct err *why) {
     int r = 0;
     if (!app) return 0;
     feature_each (f, admit_images) r = r ? r : f->admit_images(s, app, only, n_only, why);
@@ -181,12 +181,12 @@ static char *network_downtime(const struct app *app, struct arena *a) {
     return arena_strdup(a, warning.text);
 }
 
-size_t api__list_warnings(const struct app *app, struct arena *a, char ***ret) {
+size_t api__list_warnings(const struct app *app, struct arena *a, const char ***ret) {
     static char *(*const of_service[])(const struct service *, struct arena *) = {
         replaced_vm_disk, removed_container_data, switched_volume, stops_first, skipped_canary};
     size_t most = (1 + array_len(of_service)) * map_len(&app->services) + 2, n = 0, steps = 0;
     feature_each (f, warn_of_revision) most++;
-    char **warnings = *ret = arena_alloc(a, most * sizeof *warnings);
+    const char **warnings = *ret = arena_alloc(a, most * sizeof *warnings);
     if (!warnings) return 0;
 
     void *svc;
@@ -245,7 +245,7 @@ void api__app_apply(struct sched *s, struct bus_stream *stream, const ProtobufCM
 
 void api__app_run(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     Orlop__AppRunRequest r = *(const Orlop__AppRunRequest *) (const void *) req;
-    char *const only[] = {(char *) (uintptr_t) tenant_bare(r.service)};
+    const char *const only[] = {(char *) (uintptr_t) tenant_bare(r.service)};
     struct err why = {0};
     Orlop__App app;
     SCOPED_ARENA(arena, SPEC_BUDGET_BYTES);

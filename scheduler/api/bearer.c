@@ -96,7 +96,7 @@ void bearer_exchange_login_link(struct sched *s, struct bus_stream *stream,
     }
     m.request = r->request;
     m.kind = ORLOP__TOKEN_KIND__TOKEN_SESSION;
-    m.role = (char *) (uintptr_t) role_name(ROLE_VIEWER); /* the link's role overrides this */
+    m.role = role_name(ROLE_VIEWER); /* the link's role overrides this */
     m.hash = r->hash;
     m.link = (ProtobufCBinaryData){sizeof link, link};
     m.ttl_ms = (int64_t) BEARER_SESSION_DAYS * 24 * 3600 * 1000;
@@ -116,6 +116,6 @@ void bearer_revoke_session(struct sched *s, struct bus_stream *stream,
         return;
     }
     m.request = r->request;
-    m.id = (char *) (uintptr_t) token_id(hash, id);
+    m.id = token_id(hash, id);
     api__write(s, stream, ORLOP__ENTRY__WHAT_TOKEN_REMOVE, &m.base, m.request);
 }

@@ -92,7 +92,7 @@ static char *disk_blocker(struct describe *d, const struct node *n, bool needs_s
         n->name, disk_describe(&info.disk, space)));
 }
 
-char *blocker_of_task_node(struct blockers *b, const struct task *t) {
+const char *blocker_of_task_node(struct blockers *b, const struct task *t) {
     char resource[LOCALITY_TEXT_MAX];
     if (!t->holds) return no_blocker;
     if (!is_unreachable(t->node))
@@ -127,7 +127,7 @@ static bool may_be_unmet(const struct service *dep, const Orlop__Dependency *on)
 static char *describe_dependency_blocker(struct blockers *b, const struct service *dep) {
     const Orlop__ServiceStatus *st = describe_service(b->d, dep, false);
     if (!st || (st->ready && !st->awaited)) return no_blocker; /* one ready replica is enough */
-    char *cause = blocker_of_service(b, dep, st);
+    const char *cause = blocker_of_service(b, dep, st);
     if (*cause)
         return or_no_blocker(describe_printf(b->d, "it depends on %s: %s", dep->name, cause));
     if (!st->failed) return no_blocker;
@@ -210,15 +210,15 @@ static bool is_releasing_capacity(const struct service *svc) {
 }
 
 /* An older task of T's slot holds the slot or its fixed address. */
-static char *predecessor_blocker(struct blockers *b, const struct task *t) {
-    char *text = no_blocker;
+static const char *predecessor_blocker(struct blockers *b, const struct task *t) {
+    const char *text = no_blocker;
     for (const struct task *old = t->older; old && !*text; old = old->older)
         if (!leftovers_is_task_on_dead_node(old)) text = blocker_of_task_node(b, old);
     return text;
 }
 
 /* The volumes of the predecessor may have been restored elsewhere, so that only its static address is in the way. */
-static char *address_blocker(struct blockers *b, const struct task *t) {
+static const char *address_blocker(struct blockers *b, const struct task *t) {
     for (const struct task *old = t->older; old; old = old->older) {
         if (!old->holds || !is_unreachable(old->node) || leftovers_is_task_on_dead_node(old))
             continue;
@@ -228,7 +228,7 @@ static char *address_blocker(struct blockers *b, const struct task *t) {
     return predecessor_blocker(b, t);
 }
 
-static char *pending_blocker(struct blockers *b, const struct task *t) {
+static const char *pending_blocker(struct blockers *b, const struct task *t) {
     char resource[LOCALITY_TEXT_MAX];
     struct err why;
     const struct node *home =
@@ -274,7 +274,7 @@ static char *replacement_blocker(struct blockers *b, const struct task *t) {
 
 /* --- tasks and services ---------------------------------------------------------------------- */
 
-char *blocker_of_task(struct blockers *b, const struct task *t) {
+const char *blocker_of_task(struct blockers *b, const struct task *t) {
     char name[STATE_NAME_MAX];
     struct err why = {0};
     if (rule_is_replaceable_on_down_node(t) && map_len(&b->d->s->nodes) > 1 &&
@@ -282,7 +282,7 @@ char *blocker_of_task(struct blockers *b, const struct task *t) {
         return or_no_blocker(
             describe_printf(b->d, "node %s is down, and no other node can take over: %s",
                             t->node->name, describe_placement_failure(b->d, &why)));
-    char *text = blocker_of_task_node(b, t);
+    const char *text = blocker_of_task_node(b, t);
     if (*text || !rule_lives(t)) return text;
     if (!t->node) return pending_blocker(b, t);
     if (t->status.setup_blocked && rule_current(t))
@@ -307,10 +307,10 @@ static char *unsaved_data_blocker(struct describe *d, const struct task *t) {
     return no_blocker;
 }
 
-static char *removal_blocker(struct blockers *b, const struct service *svc) {
+static const char *removal_blocker(struct blockers *b, const struct service *svc) {
     list_each_entry (const struct task, t, &svc->tasks, service_link) {
         if (leftovers_is_task_on_dead_node(t)) continue;
-        char *text = t->unsaved ? unsaved_data_blocker(b->d, t) : blocker_of_task_node(b, t);
+        const char *text = t->unsaved ? unsaved_data_blocker(b->d, t) : blocker_of_task_node(b, t);
         if (*text) return text;
     }
     return no_blocker;
@@ -330,8 +330,8 @@ static bool is_needed_to_settle(const struct task *t) {
     return n && n->up; /* a global service wants no replica on a node that is down */
 }
 
-char *blocker_of_service(struct blockers *b, const struct service *svc,
-                         const Orlop__ServiceStatus *st) {
+const char *blocker_of_service(struct blockers *b, const struct service *svc,
+                               const Orlop__ServiceStatus *st) {
     enum { PENDING_EXAMINED_MAX = 16 }; /* each may cost a search of all nodes */
     const struct task *outdated = NULL;
     unsigned pending = 0;
@@ -344,7 +344,7 @@ char *blocker_of_service(struct blockers *b, const struct service *svc,
     list_each_entry (const struct task, t, &svc->tasks, service_link) {
         starting |= rule_lives(t) && has_replacement(t);
         if (!is_needed_to_settle(t) || (!t->node && ++pending > PENDING_EXAMINED_MAX)) continue;
-        char *text = blocker_of_task(b, t);
+        const char *text = blocker_of_task(b, t);
         if (*text) return text;
         if (!outdated && t->node && rule_lives(t) && !rule_current(t) &&
             !rule_is_kept_by_paused_update(t))

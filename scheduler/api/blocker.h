@@ -17,12 +17,12 @@ struct blockers {
 
 void blockers_fini(struct blockers *b);
 
-char *blocker_of_task(struct blockers *b, const struct task *t);
+const char *blocker_of_task(struct blockers *b, const struct task *t);
 /* Only whether T's node blocks it. Cheap enough for every task of an app. */
-char *blocker_of_task_node(struct blockers *b, const struct task *t);
+const char *blocker_of_task_node(struct blockers *b, const struct task *t);
 /* Why SVC, whose status is ST, cannot settle or cannot be removed. */
-char *blocker_of_service(struct blockers *b, const struct service *svc,
-                         const Orlop__ServiceStatus *st);
+const char *blocker_of_service(struct blockers *b, const struct service *svc,
+                               const Orlop__ServiceStatus *st);
 /* Why an app's data on N (may be NULL) cannot be changed. */
 char *blocker_of_data_node(struct describe *d, const struct node *n, bool needs_space);
 /* Why the rollback, clone or move of APP cannot put its files in place. */

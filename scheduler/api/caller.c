@@ -26,8 +26,8 @@ static int wrap_in_for_member_request(struct arena *a, Orlop__ForMember *m, stru
 
 int caller_wrap_with_identity(struct arena *a, const struct bus_peer *peer, struct scope *q) {
     Orlop__ForMember m = ORLOP__FOR_MEMBER__INIT;
-    m.name = (char *) (uintptr_t) peer->name;
-    m.role = (char *) (uintptr_t) role_name(peer->role);
+    m.name = peer->name;
+    m.role = role_name(peer->role);
     m.id = peer->id;
     m.key = (ProtobufCBinaryData){sizeof peer->key, (uint8_t *) (uintptr_t) peer->key};
     return wrap_in_for_member_request(a, &m, q);
@@ -67,11 +67,11 @@ static void set_scope_user_from_peer(const struct state *s, const struct bus_pee
 
 static void sanitize_commit_info(Orlop__Commit *m) {
     enum { TEXT_MAX = 200 };
-    char *const texts[] = {m->id, m->author, m->subject, m->ref};
+    const char *const texts[] = {m->id, m->author, m->subject, m->ref};
     pb_forget_unknown(&m->base);
     for (size_t i = 0; i < array_len(texts); i++) {
-        if (strlen(texts[i]) > TEXT_MAX) texts[i][TEXT_MAX] = '\0';
-        if (*texts[i]) str_make_printable(texts[i], "");
+        if (strlen(texts[i]) > TEXT_MAX) str_writable(texts[i])[TEXT_MAX] = '\0';
+        if (*texts[i]) str_make_printable(str_writable(texts[i]), "");
     }
 }
 
@@ -89,11 +89,11 @@ int caller_check_release(const struct scope *q, const ProtobufCMessage *req, str
 void caller_set_request_fields(const struct state *s, const struct scope *q,
                                ProtobufCMessage *req) {
     /* What a container or a token without an owner creates has no owner either. */
-    char *user = (char *) (uintptr_t) (*q->user ? q->user : q->local_user);
+    const char *user = *q->user ? q->user : q->local_user;
     if (req->descriptor == &orlop__token_create_request__descriptor) {
         Orlop__TokenCreateRequest *r = (void *) req;
         r->creator = user;
-        r->credential = (char *) (uintptr_t) q->credential;
+        r->credential = q->credential;
         r->sign_in_until_unix_ms = users_grant_of(s, q->credential).sign_in_until_ms;
     } else if (req->descriptor == &orlop__app_apply_request__descriptor) {
         Orlop__AppApplyRequest *r = (void *) req;

@@ -37,7 +37,7 @@ static const char *holder_name(enum role role) {
     return role == ROLE_DEVELOPER ? "developer" : "deploy token";
 }
 
-static int restrict_app(const struct deployer *d, char **app) {
+static int restrict_app(const struct deployer *d, const char **app) {
     if (**app && !str_eq(*app, d->name))
         return err_say(d->why, -EPERM, "this %s is for app %s, not for %.64s",
                        d->role == ROLE_DEPLOYER ? "deploy token" : "request", d->name, *app);
@@ -50,7 +50,7 @@ static int restrict_app_field(const struct deployer *d, void *req) {
     const ProtobufCMessage *m = req;
     const ProtobufCFieldDescriptor *f =
         protobuf_c_message_descriptor_get_field_by_name(m->descriptor, "app");
-    return restrict_app(d, (char **) (void *) ((char *) req + f->offset));
+    return restrict_app(d, (const char **) (void *) ((char *) req + f->offset));
 }
 
 static int restrict_why_request(const struct deployer *d, void *req) {
@@ -68,7 +68,6 @@ static int restrict_why_request(const struct deployer *d, void *req) {
 /* The project's directory selects the bind mounts that snapshots include. It is a path on the node that the deployer's
  * own directory must not replace. */
 static int keep_project_directory(const struct deployer *d, const Orlop__App *app) {
-    static char none[] = "";
     for (size_t i = 0; i < app->n_services; i++) {
         const struct spec_service *old =
             d->app ? spec_find(d->app->spec, app->services[i]->name) : NULL;
@@ -79,7 +78,7 @@ static int keep_project_directory(const struct deployer *d, const Orlop__App *ap
                 return err_say(d->why, -ENOMEM, "out of memory");
             orlop__snapshot_policy__init(*policy);
         }
-        if (*policy) (*policy)->project_directory = had ? had->project_directory : none;
+        if (*policy) (*policy)->project_directory = had ? had->project_directory : "";
     }
     return 0;
 }
@@ -141,9 +140,8 @@ static int add_source_logins(const struct deployer *d, Orlop__App *app) {
 }
 
 static int restrict_apply_request(const struct deployer *d, void *req) {
-    static char unchanged[] = "";
     Orlop__AppApplyRequest *r = req;
-    r->files = unchanged;
+    r->files = "";
     r->restricted = !(d->rights & DEPLOYER_APPROVED);
     const int e = restrict_manifest(d, r->app, &(struct strv){.v = r->only, .n = r->n_only}, false);
     return e < 0 ? e : add_source_logins(d, r->app);
@@ -168,7 +166,7 @@ static int restrict_dry_run_request(const struct deployer *d, void *req) {
 
 /* A copy of bind-mounted files gets the app's name as its tag, so a deployer can neither read nor replace that of another
  * app. Returns 1 for such a NAME. */
-static int tag_bind_image_with_app(const struct deployer *d, char **name) {
+static int tag_bind_image_with_app(const struct deployer *d, const char **name) {
     if (!str_starts(*name, BIND_IMAGE_PREFIX)) return 0;
     const int len = (int) strcspn(*name, ":@");
     auto_free char *tagged = mem_printf("%.*s:%s", len, *name, d->name);
@@ -206,7 +204,7 @@ static int check_pull(const struct deployer *d, const char *image) {
 }
 
 /* A name that the app has built means that build. */
-static int prefer_own_build(const struct deployer *d, char **name) {
+static int prefer_own_build(const struct deployer *d, const char **name) {
     auto_free char *stored = d->build ? built_image_stored_name(d->name, *name) : NULL;
     bool exists = false;
     feature_each (f, has_image_name) exists |= stored && f->has_image_name(d->state, stored);

@@ -152,7 +152,7 @@ static const char *command_of(struct describe *d, const struct task *t) {
     if (*t->status.command) return t->status.command;
     str_join(def->entrypoint, def->n_entrypoint, entry, sizeof entry);
     str_join(def->command, def->n_command, rest, sizeof rest);
-    char *both[] = {entry, rest};
+    const char *both[] = {entry, rest};
     size_t from = *entry ? 0 : 1, n = (*entry != 0) + (size_t) (*rest != 0);
     char text[256];
     str_join(both + from, n, text, sizeof text);

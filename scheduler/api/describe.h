@@ -76,10 +76,10 @@ char *describe_update(struct describe *d, const struct service *svc);
 char *describe_closed_port(struct describe *d, const char *node, uint32_t port);
 /* Appends a warning for each published port that a firewall blocks. NOTES needs one free element per port. False:
  * out of memory. */
-bool describe_closed_ports(struct describe *d, const struct service *svc, char **notes,
+bool describe_closed_ports(struct describe *d, const struct service *svc, const char **notes,
                            size_t *n_notes);
 /* The same for ports that a host process occupies on some node. */
-bool describe_taken_ports(struct describe *d, const struct service *svc, char **notes,
+bool describe_taken_ports(struct describe *d, const struct service *svc, const char **notes,
                           size_t *n_notes);
 
 /* Sets RET's text to the reason why T is not healthy; "" if it is. */

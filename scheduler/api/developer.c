@@ -101,10 +101,10 @@ static int restrict_token_request(const struct scope *q, const struct user_grant
         if (!strv_has(&(struct strv){.v = g->apps, .n = g->n_apps}, r->apps[i]))
             return err_say(why, -EPERM, "%s does not operate app %.64s", q->user, r->apps[i]);
 
-    r->user = (char *) (uintptr_t) q->user;
+    r->user = q->user;
     r->build = asked == ROLE_VIEWER ? NULL : g->build;
     if (asked == ROLE_VIEWER) return 0;
-    r->role = (char *) (uintptr_t) role_name(q->role);
+    r->role = role_name(q->role);
     if (!r->n_apps) r->apps = g->apps, r->n_apps = g->n_apps;
     return 0;
 }

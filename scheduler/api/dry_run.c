@@ -277,11 +277,10 @@ static const char *build_entry_from_request(struct sched *s, struct bus_stream *
                                             const Orlop__DryRunRequest *r,
                                             Orlop__AppApplyRequest *apply, Orlop__Entry *e,
                                             char key[static TENANT_FULL_MAX]) {
-    static char nowhere[] = "";
     if (r->apply && r->apply->app) {
         const char *here = forward_local_node(s, stream);
         *apply = *r->apply;
-        apply->origin = here && !apply->rollback_to ? (char *) (uintptr_t) here : nowhere;
+        apply->origin = here && !apply->rollback_to ? here : "";
         e->what_case = ORLOP__ENTRY__WHAT_APP_APPLY;
         e->app_apply = apply;
         const char *name = state_app_key(&s->state, apply->app, key);

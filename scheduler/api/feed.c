@@ -83,7 +83,7 @@ static int replace_row_with_tombstone(struct change_feed *b, struct board_row *r
                                                    "problem"};
     Orlop__OverviewGone gone = ORLOP__OVERVIEW_GONE__INIT, *list = &gone;
     Orlop__Overview m = ORLOP__OVERVIEW__INIT;
-    gone.kind = (char *) (uintptr_t) names[r->kind];
+    gone.kind = names[r->kind];
     gone.key = r->key;
     m.gone = &list;
     m.n_gone = 1;

@@ -56,7 +56,7 @@ void api__fill_token_info(const struct state *s, const Orlop__StoredToken *t, ch
 
 /* The warnings about APP's newest revision, for a deployment and its dry run. Call it right after the write, before the
  * planner has run. Returns their number; those that do not fit into A are omitted. */
-size_t api__list_warnings(const struct app *app, struct arena *a, char ***ret);
+size_t api__list_warnings(const struct app *app, struct arena *a, const char ***ret);
 
 /* rollback.c */
 void api__app_rollback(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);

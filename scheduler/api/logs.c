@@ -340,7 +340,8 @@ static void note_absent(struct logs *l, const struct node *n) {
 /* Who follows goes on with the others. Once for each time that it is down; when the client takes nothing now,
  * a later turn says it. */
 static void tell_absent(struct logs *l, const struct node *n) {
-    char names[ERR_TEXT_MAX], text[2 * ERR_TEXT_MAX], *notes[] = {text};
+    char names[ERR_TEXT_MAX], text[2 * ERR_TEXT_MAX];
+    const char *notes[] = {text};
     Orlop__LogBatch m = ORLOP__LOG_BATCH__INIT;
     if (n->up) (void) map_del(&l->absent, n->name);
     if (n->up || map_get(&l->absent, n->name) || !name_absent(l, n, names, sizeof names)) return;
@@ -535,7 +536,8 @@ static int open_source(struct logs *l, const struct node *n, struct task *only) 
     if (!only && logs__select_retained(l, n, conn != NULL, &selectors, &r) < 0) return -ENOMEM;
     if (!conn) return put_off(l, n);
     struct known *k = only ? map_get(&l->tasks, only->id) : NULL;
-    auto_free char **ids = mem_array(k ? 1 : map_len(&l->sched->state.tasks) + 1, sizeof *ids);
+    auto_free const char **ids =
+        mem_array(k ? 1 : map_len(&l->sched->state.tasks) + 1, sizeof *ids);
     struct source *src = mem_zalloc(sizeof *src);
     if (!ids || !src) {
         mem_free(src);

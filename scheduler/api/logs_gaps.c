@@ -191,7 +191,8 @@ static size_t summarize(const struct logs *l, char texts[static SUMMARIES_MAX][N
 }
 
 int logs__report_gaps(struct logs *l) {
-    char summaries[SUMMARIES_MAX][NOTE_MAX], *notes[LOG_NOTES_MAX + SUMMARIES_MAX];
+    char summaries[SUMMARIES_MAX][NOTE_MAX];
+    const char *notes[LOG_NOTES_MAX + SUMMARIES_MAX];
     Orlop__LogBatch m = ORLOP__LOG_BATCH__INIT;
     m.notes = notes;
     for (size_t i = 0; i < l->gaps.n_notes; i++) notes[m.n_notes++] = l->gaps.notes[i];

@@ -26,8 +26,8 @@ static const struct app *app_of_service_or_container(const struct logs *l, const
     return t ? t->service->app : NULL;
 }
 
-static int add_selector(const struct app *app, char *only, const struct node *n, struct arena *a,
-                        Orlop__LogsRequest *r) {
+static int add_selector(const struct app *app, const char *only, const struct node *n,
+                        struct arena *a, Orlop__LogsRequest *r) {
     if (!app || !node_may_have_retained_logs(n, app)) return 0;
     Orlop__AppInstance *selector = pb_new(a, app_instance);
     if (!selector) return -ENOMEM;

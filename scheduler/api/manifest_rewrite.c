@@ -13,7 +13,7 @@ static int rewrite_app(const struct state *s, const struct scope *q, Orlop__App 
     if (!app) return 0; /* the handler reports it */
 
     /* A deploy token may omit its app's name. A request for another app is refused next, and must reveal nothing here. */
-    if (*q->deploy_app && !*app->name) app->name = (char *) (uintptr_t) q->deploy_app;
+    if (*q->deploy_app && !*app->name) app->name = q->deploy_app;
     if (*q->deploy_app && !str_eq(app->name, q->deploy_app)) return 0;
 
     int r = 0;
@@ -37,7 +37,7 @@ int manifest_rewrite(const struct state *s, const struct scope *q, struct bus_st
     auto_strv struct strv warnings = {0};
     if (req->descriptor == &orlop__app_run_request__descriptor) {
         const Orlop__AppRunRequest *run = (const void *) req;
-        char *service = (char *) (uintptr_t) tenant_bare(run->service);
+        const char *service = tenant_bare(run->service);
         return rewrite_app(s, q, run->app, &(struct strv){.v = &service, .n = 1}, a, &warnings,
                            why);
     }

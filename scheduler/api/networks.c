@@ -49,8 +49,7 @@ static int add_apps(const struct state *s, struct arena *a, const struct network
     void *value;
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);)
         if ((!only || value == only) && net_is_used(n, value))
-            m->apps[m->n_apps++] =
-                (char *) (uintptr_t) tenant_bare(((const struct app *) value)->name);
+            m->apps[m->n_apps++] = tenant_bare(((const struct app *) value)->name);
     return 0;
 }
 
@@ -61,7 +60,7 @@ static Orlop__NetworkInfo *describe_network(const struct state *s, struct arena 
     Orlop__NetworkInfo *m = pb_new(a, network_info);
     if (!m) return NULL;
     m->name = n->name;
-    if (n->app) m->app = (char *) (uintptr_t) tenant_bare(n->app->name);
+    if (n->app) m->app = tenant_bare(n->app->name);
     snprintf(subnet, sizeof subnet, "%s/%u", str_from_ipv4(n->subnet, address), n->prefix_len);
     m->subnet = arena_strdup(a, subnet);
     m->gateway = arena_strdup(a, str_from_ipv4(n->gateway, address));

@@ -56,7 +56,7 @@ static void fill_container(const struct state *s, const struct task *t,
     const Orlop__Service *def = t->def->def;
     orlop__overview_container__init(m);
     m->task = t->id;
-    m->app = (char *) (uintptr_t) tenant_bare(t->service->app->name);
+    m->app = tenant_bare(t->service->app->name);
     m->service = def->oneoff ? def->oneoff->service : t->service->name;
     m->slot = t->slot;
     m->revision = t->spec->revision;
@@ -104,7 +104,7 @@ static int put_container(struct change_feed *b, struct describe *d, const struct
     m.unknown = task_report_state_unknown(t, d->now_ms, unknown);
     uint64_t mark = container_fingerprint(t, &m);
     if (feed_keep_row_if_unchanged(b, FEED_CONTAINER, t->id, mark)) return 0;
-    m.name = (char *) (uintptr_t) state_task_name(t, name);
+    m.name = state_task_name(t, name);
     if (of_tenant) m.tenant = t->spec->app->tenant;
     row.containers = row.tenant_containers = &list;
     row.n_containers = !of_tenant;
@@ -117,7 +117,7 @@ static int put_service(struct change_feed *b, struct describe *d, const struct s
     Orlop__Overview row = ORLOP__OVERVIEW__INIT;
     const struct spec_service *wanted = rule_wanted(svc);
     char key[2 * TENANT_FULL_MAX];
-    m.app = (char *) (uintptr_t) tenant_bare(svc->app->name);
+    m.app = tenant_bare(svc->app->name);
     if (wanted) m.image = wanted->def->image;
     m.status = describe_service(d, svc, false);
     if (!m.status) return -ENOMEM;
@@ -167,9 +167,9 @@ static int put_problems(struct overview *o) {
     for (const Orlop__Problem *m; !r && (m = problems_next(o->sched, &at));) {
         Orlop__Problem named = *m;
         if (*o->whose && !str_eq(o->whose, tenant_full(m->tenant, "", owner))) continue;
-        if (!*o->whose) named.app = (char *) (uintptr_t) tenant_full(m->tenant, m->app, app);
+        if (!*o->whose) named.app = tenant_full(m->tenant, m->app, app);
         Orlop__Problem shown = *m, *list = &shown;
-        if (*o->whose && problem_cause_is_private(m)) shown.cause = (char *) (uintptr_t) "";
+        if (*o->whose && problem_cause_is_private(m)) shown.cause = "";
         row.problems = &list;
         row.n_problems = 1;
         r = feed_put(&o->board, FEED_PROBLEM, problem_key(&named, key), 0, &row);

@@ -59,7 +59,7 @@ char *describe_closed_port(struct describe *d, const char *node, uint32_t port) 
                            f->name, port, command);
 }
 
-bool describe_closed_ports(struct describe *d, const struct service *svc, char **notes,
+bool describe_closed_ports(struct describe *d, const struct service *svc, const char **notes,
                            size_t *n_notes) {
     const struct spec_service *wanted = rule_wanted(svc);
     const struct agents_firewall *f =
@@ -80,7 +80,7 @@ bool describe_closed_ports(struct describe *d, const struct service *svc, char *
     return true;
 }
 
-bool describe_taken_ports(struct describe *d, const struct service *svc, char **notes,
+bool describe_taken_ports(struct describe *d, const struct service *svc, const char **notes,
                           size_t *n_notes) {
     const struct spec_service *wanted = rule_wanted(svc);
     bool others = d->agents && map_len(&d->s->nodes) > 1; /* on one node, the task reports it */

@@ -62,17 +62,16 @@ static bool starts_container(const Orlop__DryRunChange *c) {
 }
 
 /* TEXT may come from an untrusted node. */
-static char *copy_sanitized(struct preflight *p, const char *text) {
-    static char no_memory[] = "out of memory";
+static const char *copy_sanitized(struct preflight *p, const char *text) {
     struct err bounded;
     (void) err_say(&bounded, -EINVAL, "%s", text);
     str_make_printable(bounded.text, "");
     char *copy = arena_strdup(&p->arena, bounded.text);
-    return copy ? copy : no_memory;
+    return copy ? copy : "out of memory";
 }
 
 static void mark_node_changes_unchecked(const struct node_check *n, const char *reason) {
-    char *text = copy_sanitized(n->of, reason);
+    const char *text = copy_sanitized(n->of, reason);
     for (size_t i = 0; i < n->of->plan->n_changes; i++) {
         Orlop__DryRunChange *c = n->of->plan->changes[i];
         if (starts_container(c) && str_eq(c->node, n->node) && strv_has(&n->services, c->service))
@@ -82,7 +81,7 @@ static void mark_node_changes_unchecked(const struct node_check *n, const char *
 
 static void set_service_error_on_node(const struct node_check *n, const char *service,
                                       const char *error) {
-    char *text = copy_sanitized(n->of, error);
+    const char *text = copy_sanitized(n->of, error);
     for (size_t i = 0; i < n->of->plan->n_changes; i++) {
         Orlop__DryRunChange *c = n->of->plan->changes[i];
         if (starts_container(c) && str_eq(c->node, n->node) && str_eq(c->service, service))
@@ -162,14 +161,15 @@ static void note_ignored_traefik_labels(struct preflight *p, const Orlop__Servic
 
 /* --- requests --- */
 
-static char *volume_option(const Orlop__Volume *v, const char *key) {
+static const char *volume_option(const Orlop__Volume *v, const char *key) {
     for (size_t i = 0; v && i < v->n_options; i++)
         if (str_eq(v->options[i]->key, key)) return v->options[i]->value;
     return NULL;
 }
 
 /* The host path that M mounts, or NULL. */
-static char *host_path(const struct spec *spec, const Orlop__Service *s, const Orlop__Mount *m) {
+static const char *host_path(const struct spec *spec, const Orlop__Service *s,
+                             const Orlop__Mount *m) {
     if (m->kind == ORLOP__MOUNT__KIND__BIND)
         return m->is_socket || docker_socket_is(s, m) ? NULL : m->source;
     const Orlop__Volume *v =
@@ -229,7 +229,7 @@ static int add_networks(const struct state *after, const struct spec *spec,
     q->networks = arena_alloc(a, (spec->app->n_networks + 1) * sizeof *q->networks);
     if (!all || !q->networks) return -ENOMEM;
     for (size_t i = 0; i < spec->app->n_networks; i++) {
-        char *key = spec->app->networks[i]->key;
+        const char *key = spec->app->networks[i]->key;
         const struct network *n = state_network_of(after, spec, key);
         const Orlop__Network *definition = n ? net_definition(n) : NULL;
         if (!definition) continue;
@@ -287,7 +287,6 @@ static void add_port_checks_on_all_nodes(struct preflight *p, const struct state
 }
 
 static void choose_checks(struct preflight *p, const struct state *after, const struct spec *spec) {
-    static char too_many[] = "a dry run checks at most 64 nodes";
     const char *previous = "";
     for (size_t i = 0; i < p->plan->n_changes; i++) {
         Orlop__DryRunChange *c = p->plan->changes[i];
@@ -296,7 +295,7 @@ static void choose_checks(struct preflight *p, const struct state *after, const 
         if (n)
             n->n_placed = n->services.n;
         else
-            c->unchecked = too_many;
+            c->unchecked = "a dry run checks at most 64 nodes";
     }
     for (size_t i = 0; i < p->plan->n_changes; i++) { /* they are grouped by service */
         const Orlop__DryRunChange *c = p->plan->changes[i];

@@ -37,7 +37,7 @@ static const Orlop__ServiceStatus *service_status_without_ports(struct describe 
 
 static const char *first_blocked_port_warning(struct describe *d, const struct service *svc) {
     const size_t n_ports = rule_wanted(svc)->def->n_ports;
-    char **notes = n_ports ? arena_alloc(&d->arena, n_ports * sizeof *notes) : NULL;
+    const char **notes = n_ports ? arena_alloc(&d->arena, n_ports * sizeof *notes) : NULL;
     size_t n = 0;
     if (notes && describe_closed_ports(d, svc, notes, &n) && !n)
         (void) !describe_taken_ports(d, svc, notes, &n);
@@ -183,7 +183,7 @@ static int fill_problems(struct sched *s, const char *tenant, Orlop__ClusterStat
     const char *health = out->critical || !s->ready ? PROBLEM_CRITICAL
                          : out->warnings            ? PROBLEM_WARNING
                                                     : "healthy";
-    out->health = (char *) (uintptr_t) health;
+    out->health = health;
     return 0;
 }
 
@@ -191,7 +191,7 @@ static int hide_private_causes(struct arena *a, Orlop__ClusterStatus *out) {
     for (size_t i = 0; i < out->n_problems; i++) {
         if (!problem_cause_is_private(out->problems[i])) continue;
         if (!(out->problems[i] = arena_copy(a, &out->problems[i]->base))) return -ENOMEM;
-        out->problems[i]->cause = (char *) (uintptr_t) "";
+        out->problems[i]->cause = "";
     }
     return 0;
 }
@@ -207,7 +207,7 @@ static void fill_counts(struct sched *s, const char *tenant, Orlop__ClusterStatu
         out->apps += is_visible(tenant, app->tenant) && !sandbox_is_app(app);
     }
     if (*tenant) return;
-    out->leader = (char *) (uintptr_t) schedulers.leader;
+    out->leader = schedulers.leader;
     out->schedulers = schedulers.n;
     out->schedulers_up = schedulers.n - schedulers.n_down;
     out->nodes = (uint32_t) map_len(&s->state.nodes);

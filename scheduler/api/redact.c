@@ -4,9 +4,10 @@
 #include <errno.h>
 #include <string.h>
 
+#include "proto/base/str.h"
 #include "proto/model/sandbox.h"
 
-static char nothing[] = "";
+static const char nothing[] = "";
 
 static const ProtobufCFieldDescriptor *
 find_without_values_field(const ProtobufCMessageDescriptor *desc) {
@@ -33,7 +34,7 @@ int redact_encoded_request_set_flag(struct arena *a, const ProtobufCMessageDescr
     return 0;
 }
 
-static void blank_words(char **words, size_t from, size_t n) {
+static void blank_words(const char **words, size_t from, size_t n) {
     for (size_t i = from; i < n; i++) words[i] = nothing;
 }
 
@@ -58,7 +59,8 @@ static void blank_route(const Orlop__RouteOptions *o) {
 Orlop__Service *redact_service(struct arena *a, const Orlop__Service *def) {
     Orlop__Service *s = arena_copy(a, &def->base);
     if (!s) return NULL;
-    if (strlen(s->sandbox) > SANDBOX_SHORT_ID_LEN) s->sandbox[SANDBOX_SHORT_ID_LEN] = 0;
+    if (strlen(s->sandbox) > SANDBOX_SHORT_ID_LEN)
+        str_writable(s->sandbox)[SANDBOX_SHORT_ID_LEN] = 0;
     redact_options(s->environment, s->n_environment);
     blank_words(s->entrypoint, 1, s->n_entrypoint);
     blank_words(s->command, 0, s->n_command); /* even the first word may be an argument */

@@ -82,7 +82,7 @@ static int add_app_to_content(void *ctx, bool config, const char *name) {
 
     const bool is_full = (m->n_apps & (m->n_apps - 1)) == 0; /* it doubles at each power of two */
     if (is_full) {
-        char **apps = arena_alloc(l->arena, (2 * m->n_apps + 1) * sizeof *apps);
+        const char **apps = arena_alloc(l->arena, (2 * m->n_apps + 1) * sizeof *apps);
         if (!apps) return -ENOMEM;
         if (m->n_apps) memcpy(apps, m->apps, m->n_apps * sizeof *apps);
         m->apps = apps;

@@ -98,20 +98,20 @@ static int no_such_container(const struct asker *k, const char *name) {
     return err_say(k->why, -ENOENT, "no such container: %.64s", name);
 }
 
-static int set_text(const struct asker *k, char **field, const char *text) {
+static int set_text(const struct asker *k, const char **field, const char *text) {
     *field = arena_strdup(k->arena, text);
     return *field ? 0 : err_say(k->why, -ENOMEM, "out of memory");
 }
 
 /* Sets *APP to the caller's app. Fails if it names another one. */
-static int restrict_to_app(const struct asker *k, char **app) {
+static int restrict_to_app(const struct asker *k, const char **app) {
     if (*tenant_bare(*app) && !str_eq(*app, k->app))
         return err_say(k->why, -ENOENT, "no such app: %.64s", tenant_bare(*app));
     *app = k->app;
     return 0;
 }
 
-static int restrict_names(const struct asker *k, char **app, char **names, size_t n) {
+static int restrict_names(const struct asker *k, const char **app, const char **names, size_t n) {
     char id[STATE_CONTAINER_MAX];
     int r = restrict_to_app(k, app);
     for (size_t i = 0; i < n && !r; i++) {
@@ -127,7 +127,8 @@ static int restrict_names(const struct asker *k, char **app, char **names, size_
 
 /* For exec, attach and copy. A replica of the caller's own service is checked too if it is on
  * another node, because it could give access to that node. */
-static int restrict_container(const struct asker *k, char **app, const char *service, char **task) {
+static int restrict_container(const struct asker *k, const char **app, const char *service,
+                              const char **task) {
     const bool by_service = !k->own && !**task; /* the CLI sends a service name */
     const char *name = by_service ? service : *task;
     if (by_service && state_service(k->state, k->app, name)) return restrict_to_app(k, app);

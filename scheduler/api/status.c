@@ -34,8 +34,8 @@ struct app_status {
     Orlop__Version version;
     Orlop__AppStatusAnswer m;
     struct status_options options;
-    struct verdict verdict; /* on its candidate */
-    char *release_blocker;  /* NULL: not computed yet */
+    struct verdict verdict;      /* on its candidate */
+    const char *release_blocker; /* NULL: not computed yet */
 };
 
 /* --- the status ------------------------------------------------------------------------------ */
@@ -84,7 +84,7 @@ static bool endpoints_pending(const struct describe *d, const struct service *sv
 }
 
 /* What keeps the candidate undecided until an operator acts, or "". NULL: out of memory. */
-static char *blocker_of_release(struct app_status *l) {
+static const char *blocker_of_release(struct app_status *l) {
     const struct service *svc = l->verdict.service;
     if (l->verdict.what == VERDICT_REFUSED) return l->verdict.reason;
     if (trial_is_stopped(svc))
@@ -92,7 +92,7 @@ static char *blocker_of_release(struct app_status *l) {
 
     const Orlop__ServiceStatus *s = describe_service(&l->d, svc, false);
     if (!s) return NULL;
-    char *text = blocker_of_service(&l->blockers, svc, s);
+    const char *text = blocker_of_service(&l->blockers, svc, s);
     return *text ? describe_printf(&l->d, "its release waits for %s: %s", svc->name, text) : text;
 }
 
@@ -196,7 +196,7 @@ static void add_releases(const struct app *a, Orlop__AppStatusAnswer *m) {
 }
 
 /* Returns false if memory runs out. Call app_status_fini in either case. */
-static bool compute_status(struct app_status *l, struct sched *s, char *app, bool tasks,
+static bool compute_status(struct app_status *l, struct sched *s, const char *app, bool tasks,
                            struct status_options options) {
     *l = (struct app_status){
         .version = ORLOP__VERSION__INIT, .m = ORLOP__APP_STATUS_ANSWER__INIT, .options = options};
@@ -207,7 +207,7 @@ static bool compute_status(struct app_status *l, struct sched *s, char *app, boo
     l->version.inc = s->state.inc;
     l->version.idx = s->state.applied_idx;
     l->m.version = &l->version;
-    l->m.app = (char *) (uintptr_t) tenant_bare(app);
+    l->m.app = tenant_bare(app);
     const struct app *a = state_app(&s->state, app);
     l->m.exists = a != NULL;
     if (a) add_releases(a, &l->m);
@@ -218,7 +218,7 @@ static bool compute_status(struct app_status *l, struct sched *s, char *app, boo
     if (deleted) {
         l->m.exists = l->m.removing = deletion_is_unacknowledged(s, deleted);
         l->m.removing_volumes = l->m.removing && deleted->volumes;
-        l->m.volumes_kept = (char *) (uintptr_t) deleted->volumes_kept;
+        l->m.volumes_kept = deleted->volumes_kept;
     }
     if (a && !(leftovers_only(a) ? report_as_removed(l, a, sched_deleted(s, app))
                                  : add_services(l, a, tasks)))
@@ -232,7 +232,7 @@ static void app_status_fini(struct app_status *l) {
     arena_fini(&l->d.arena);
 }
 
-static void respond_with_status(struct sched *s, struct bus_stream *stream, char *app,
+static void respond_with_status(struct sched *s, struct bus_stream *stream, const char *app,
                                 struct status_options options) {
     struct app_status l;
     if (compute_status(&l, s, app, true, options))
@@ -244,8 +244,8 @@ static void respond_with_status(struct sched *s, struct bus_stream *stream, char
 
 int app_status_read(struct sched *s, const char *app, app_status_reader read, void *ctx) {
     struct app_status l;
-    const bool computed = compute_status(&l, s, (char *) (uintptr_t) app, false,
-                                         (struct status_options){.without_values = true});
+    const bool computed =
+        compute_status(&l, s, app, false, (struct status_options){.without_values = true});
     if (computed) read(ctx, &l.m);
     app_status_fini(&l);
     return computed ? 0 : -ENOMEM;
@@ -266,8 +266,7 @@ static uint64_t current_status_hash(struct sched *s, const char *app, bool last_
     snprintf(key, sizeof key, "%d%s", last_good, app);
     uint64_t mark = s->turning ? (uintptr_t) map_get(&s->marks, key) : 0;
     if (mark) return mark;
-    if (compute_status(&l, s, (char *) (uintptr_t) app, false,
-                       (struct status_options){.last_good = last_good}))
+    if (compute_status(&l, s, app, false, (struct status_options){.last_good = last_good}))
         mark = l.m.mark;
     app_status_fini(&l);
     if (s->turning && mark) (void) map_set(&s->marks, key, (void *) (uintptr_t) mark);
@@ -282,7 +281,7 @@ static bool app_changed(const struct long_poll *p) {
 
 static void respond_to_watch(const struct long_poll *p) {
     const struct app_watch *w = (const void *) p;
-    respond_with_status(p->sched, p->stream, (char *) (uintptr_t) p->app, w->options);
+    respond_with_status(p->sched, p->stream, p->app, w->options);
 }
 
 static struct status_options options_of(const Orlop__AppStatusRequest *r) {

@@ -24,7 +24,7 @@ void api__principal_remove(struct sched *s, struct bus_stream *stream,
 void api__fill_token_info(const struct state *s, const Orlop__StoredToken *t, char *id,
                           Orlop__TokenInfo *m) {
     orlop__token_info__init(m);
-    m->id = (char *) (uintptr_t) token_id(t->hash.data, id);
+    m->id = token_id(t->hash.data, id);
     m->role = t->role;
     m->tenant = t->tenant;
     m->user = users_of_token(t);

@@ -20,8 +20,8 @@
  * too. */
 static void propose_volume_node(struct sched *s, const char *volume, const char *node) {
     Orlop__EntryVolume e = ORLOP__ENTRY_VOLUME__INIT;
-    e.volume = (char *) (uintptr_t) volume;
-    e.node = (char *) (uintptr_t) node;
+    e.volume = volume;
+    e.node = node;
     (void) sched_propose_one(s, ORLOP__ENTRY__WHAT_VOLUME, &e, NULL, NULL);
 }
 
@@ -49,7 +49,7 @@ static int merge_volumes(struct arena *a, struct map *, ProtobufCMessage *into,
     all->volumes = fanout_grow_array(a, all->volumes, all->n_volumes, m->n_volumes);
     if (!all->volumes) return -ENOMEM;
     for (size_t i = 0; i < m->n_volumes; i++) {
-        m->volumes[i]->node = (char *) (uintptr_t) node;
+        m->volumes[i]->node = node;
         all->volumes[all->n_volumes++] = m->volumes[i];
     }
     return 0;
@@ -114,9 +114,9 @@ static void filter_and_redact_volumes(const ProtobufCMessage *req, ProtobufCMess
         Orlop__VolumeInfo *v = m->volumes[i];
         const char *name = tenant_of(v->name).set ? v->name : v->app; /* anonymous: use its app */
         if (!tenant_same(own, name)) continue;
-        v->name = (char *) (uintptr_t) tenant_bare(v->name);
-        v->app = (char *) (uintptr_t) tenant_bare(v->app);
-        v->path = (char *) (uintptr_t) ""; /* hide host paths */
+        v->name = tenant_bare(v->name);
+        v->app = tenant_bare(v->app);
+        v->path = ""; /* hide host paths */
         m->volumes[n++] = v;
     }
     m->n_volumes = n;
@@ -268,7 +268,7 @@ void api__volume_remove(struct sched *s, struct bus_stream *stream, const Protob
                                            .nobody = remove_lost_volume};
     Orlop__VolumeRef r = *(const Orlop__VolumeRef *) (const void *) req;
     char full[TENANT_FULL_MAX];
-    if (*r.tenant) r.name = (char *) (uintptr_t) tenant_full(r.tenant, r.name, full);
+    if (*r.tenant) r.name = tenant_full(r.tenant, r.name, full);
     const struct app *user = r.unless_named ? volname_user(&s->state, r.name, NULL) : NULL;
     const struct node *busy = user || *r.node ? NULL : find_node_using_volume(&s->state, r.name);
     const struct node *down = volume_node_if_down(&s->state, &r);

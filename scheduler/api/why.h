@@ -10,7 +10,7 @@ enum { WHY_LINES_MAX = 200, WHY_LOGS_MAX = 8, WHY_RECENT_MS = 600000 };
 struct why {
     struct sched *sched;
     struct describe d;
-    char *lines[WHY_LINES_MAX];
+    const char *lines[WHY_LINES_MAX];
     size_t n;
     bool healthy;
     Orlop__WhyLog *logs[WHY_LOGS_MAX];

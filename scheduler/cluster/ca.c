@@ -171,8 +171,8 @@ static int save_members(const struct init_call *c, const char *dir, struct err *
     Orlop__Member m = ORLOP__MEMBER__INIT, *list[] = {&m};
     Orlop__Members all = ORLOP__MEMBERS__INIT;
     m.id = store_id(c->sched->store);
-    m.node = (char *) (uintptr_t) c->node;
-    m.address = (char *) (uintptr_t) c->address;
+    m.node = c->node;
+    m.address = c->address;
     all.members = list;
     all.n_members = 1;
     return members_save(dir, &all, err);
@@ -251,7 +251,7 @@ static int propose_init(struct init_call *c, struct err *err) {
     if (!r && getrandom(&self.id, sizeof self.id, 0) != sizeof self.id)
         r = err_set(err, -EIO, "cannot generate a random ID");
     self.name = c->node;
-    self.role = (char *) (uintptr_t) role_name(ROLE_SCHEDULER);
+    self.role = role_name(ROLE_SCHEDULER);
     self.key = (ProtobufCBinaryData){sizeof no_key, no_key};
     self.ca = ca.m.name;
     ec.add = &ca.m;

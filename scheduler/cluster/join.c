@@ -124,7 +124,7 @@ static int propose_principal(struct join_call *c) {
     if (!join_choose_unique_name(&c->sched->state, c->wanted, name)) return -ENOSPC;
     if (getrandom(&p.id, sizeof p.id, 0) != sizeof p.id) return -EIO;
     p.name = name;
-    p.role = (char *) (uintptr_t) role_name(ROLE_NODE); /* apply uses the token's role */
+    p.role = role_name(ROLE_NODE); /* apply uses the token's role */
     p.key = (ProtobufCBinaryData){sizeof c->key, c->key};
     p.ca = identities_ca(&c->sched->state)->name;
     if (c->keeps_key) {

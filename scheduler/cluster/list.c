@@ -38,7 +38,7 @@ void cluster_list_schedulers(struct sched *s, struct bus_stream *stream, const P
     char text[256];
     arena_init(&a, ANSWER_BYTES);
     if (s->store) store_get_membership_status(s->store, &v);
-    m.note = (char *) (uintptr_t) cluster_quorum_warning(&v, text, sizeof text);
+    m.note = cluster_quorum_warning(&v, text, sizeof text);
     if (fill_members(s->cluster, &v, &a, &m) < 0)
         bus_fail(stream, -ENOMEM, "out of memory");
     else

@@ -34,8 +34,8 @@ const Orlop__Members *member_list_to_message(const struct cluster *c, struct are
     for (size_t i = 0; i < c->n_book; i++) {
         orlop__member__init(&all[i]);
         all[i].id = c->book[i].id;
-        all[i].node = (char *) (uintptr_t) c->book[i].node;
-        all[i].address = (char *) (uintptr_t) c->book[i].address;
+        all[i].node = c->book[i].node;
+        all[i].address = c->book[i].address;
         list[i] = &all[i];
     }
     m->idx = c->book_idx;
@@ -44,7 +44,7 @@ const Orlop__Members *member_list_to_message(const struct cluster *c, struct are
     struct store_view v = {0};
     if (c->sched->store) store_get_membership_status(c->sched->store, &v);
     const struct member *leader = v.leader ? member_list_find(c, v.leader, NULL) : NULL;
-    if (leader) m->leader = (char *) (uintptr_t) leader->node;
+    if (leader) m->leader = leader->node;
     return m;
 }
 

@@ -88,7 +88,7 @@ static void propose_self_as_first_member(struct cluster *c) {
     Orlop__EntryMember e = ORLOP__ENTRY_MEMBER__INIT;
     if (c->proposing || !*c->address) return;
     m.id = store_id(c->sched->store);
-    m.node = (char *) (uintptr_t) member_list_own_name(c);
+    m.node = member_list_own_name(c);
     m.address = c->address;
     e.member = &m;
     c->proposing = sched_propose_one(c->sched, ORLOP__ENTRY__WHAT_MEMBER, &e, on_proposed, c) == 0;

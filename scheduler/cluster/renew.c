@@ -35,7 +35,7 @@ static int propose_principal_update(struct sched *s, const Orlop__StoredPrincipa
                                     const struct note *n, sched_cb cb, void *ctx) {
     Orlop__StoredPrincipal m = *p;
     Orlop__EntryPrincipal e = ORLOP__ENTRY_PRINCIPAL__INIT;
-    m.ca = (char *) (uintptr_t) n->ca;
+    m.ca = n->ca;
     m.keys = (ProtobufCBinaryData *) (uintptr_t) n->keys;
     m.n_keys = n->n_keys;
     m.only_key = n->keeps ? n->keys[0] : (ProtobufCBinaryData){0};
@@ -53,7 +53,7 @@ static int send_principal_update_to_leader(const struct sched *s, const Orlop__S
     if (s->store) store_get_membership_status(s->store, &v);
     struct bus_conn *leader = v.leader ? peers_request_conn(s->cluster, v.leader) : NULL;
     q.name = p->name;
-    q.ca = (char *) (uintptr_t) n->ca;
+    q.ca = n->ca;
     q.keys = (ProtobufCBinaryData *) (uintptr_t) n->keys;
     q.n_keys = n->n_keys;
     q.keeps_key = n->keeps;

@@ -49,7 +49,7 @@ struct feature {
     /* Admission; a negative errno rejects the request. The first runs on followers too. */
     int (*admit_request)(struct sched *s, const struct scope *q, bool writes, struct err *why);
     /* Checks the images of the services ONLY (none: all). A dry run skips it. */
-    int (*admit_images)(const struct sched *s, const Orlop__App *app, char *const *only,
+    int (*admit_images)(const struct sched *s, const Orlop__App *app, const char *const *only,
                         size_t n_only, struct err *why);
     /* The same for a deployer of APP (api/deployer.h), and whether it may pull IMAGE. */
     int (*admit_deployer_images)(const struct state *s, const Orlop__App *app, struct err *why);

@@ -39,13 +39,12 @@ static Orlop__FetchJobResult *read_result(int file, struct arena *a) {
 static void on_exit_of_helper(void *ctx, int status) {
     struct fetch_job *j = ctx;
     const struct fetch_job was = *j;
-    char text[] = "orlop-fetch timed out or failed";
     Orlop__FetchJobResult missing = ORLOP__FETCH_JOB_RESULT__INIT;
     SCOPED_ARENA(a, (size_t) 16 * FETCH_JOB_BYTES_MAX);
     Orlop__FetchJobResult *result = status == 0 ? read_result(j->file, &a) : NULL;
     missing.error_code = -EIO;
-    missing.error = text;
-    if (result && *result->error) str_make_printable(result->error, "");
+    missing.error = "orlop-fetch timed out or failed";
+    if (result && *result->error) str_make_printable(str_writable(result->error), "");
 
     free_job(j);
     was.done(was.ctx, result ? result : &missing);

@@ -96,7 +96,6 @@ static bool collides_in(const Orlop__App *app, const Orlop__Service *def) {
 
 /* Takes networks, ports, dependencies and container names from the one revision P, where they are consistent. */
 static void copy_ports_and_dependencies(struct draft *x, const struct spec *p) {
-    static char none[] = "";
     draft_use_networks(x, p);
     map_each (Orlop__Service, def, &x->services) {
         const struct spec_service *found = spec_find(p, def->name);
@@ -109,9 +108,9 @@ static void copy_ports_and_dependencies(struct draft *x, const struct spec *p) {
             def->container_name = then->container_name;
         } else if (!found && collides_in(p->app, def)) {
             def->n_ports = 0;
-            def->container_name = none;
+            def->container_name = "";
             for (size_t k = 0; k < def->n_networks; k++)
-                def->networks[k]->ipv4_address = def->networks[k]->ipv6_address = none;
+                def->networks[k]->ipv4_address = def->networks[k]->ipv6_address = "";
         }
     }
 }

@@ -8,8 +8,6 @@
 #include "scheduler/state/compat.h"
 #include "scheduler/state/state.h"
 
-static char empty[] = "";
-
 static uint32_t first_version_of(const Orlop__Entry *e) {
     switch ((int) e->what_case) {
     case ORLOP__ENTRY__WHAT_NODE_PLACEMENT:
@@ -46,15 +44,15 @@ static uint32_t first_version_of(const Orlop__Entry *e) {
 
 static void convert_deployment(uint32_t version, Orlop__AppApplyRequest *r) {
     if (version < 7) r->in_place = r->has_revision = false;
-    r->checkout = empty;
+    r->checkout = "";
 }
 
 static void convert_token(uint32_t version, Orlop__TokenCreateRequest *r) {
     const enum role role = role_of_name(r->role);
     if (version < 7) r->kind = ORLOP__TOKEN_KIND__TOKEN_JOIN;
-    if (version < 9) r->user = r->creator = r->deploy_app = r->credential = empty;
+    if (version < 9) r->user = r->creator = r->deploy_app = r->credential = "";
     if (role == ROLE_DEVELOPER || role == ROLE_SANDBOXES || (role == ROLE_DEPLOYER && version < 9))
-        r->role = empty;
+        r->role = "";
 
     r->build = NULL;
     r->n_apps = 0;
@@ -64,7 +62,7 @@ static void convert_token(uint32_t version, Orlop__TokenCreateRequest *r) {
 static void convert_tenant(uint32_t version, Orlop__TenantSetRequest *r) {
     Orlop__Tenant *t = r->wanted;
     if (!t) return;
-    if (version < 8) t->userns = empty;
+    if (version < 8) t->userns = "";
     if (version < 9) {
         r->access = 0;
         t->default_cpu_millis = t->default_memory_bytes = 0;

@@ -24,7 +24,7 @@ bool staged_may_defer_removals(const struct app *a, const Orlop__AppApplyRequest
            (!r->has_revision || a->spec->requested) && legacy_cause(a, r) == SPEC_DEPLOY;
 }
 
-static bool is_listed(char *const *names, size_t n, const char *name) {
+static bool is_listed(const char *const *names, size_t n, const char *name) {
     for (size_t i = 0; i < n; i++)
         if (str_eq(names[i], name)) return true;
     return false;

@@ -477,7 +477,7 @@ void http_port_handle_open(struct sched *s, struct bus_stream *stream, const Pro
     m.tls_name = p->tls_name;
     m.trouble = p->secure_error.text;
     if (p->secure && !has_certificate)
-        m.trouble = (char *) (uintptr_t) "HTTPS has no certificate; run 'orlop init' first";
+        m.trouble = "HTTPS has no certificate; run 'orlop init' first";
     if (p->plain_error.code) m.trouble = p->plain_error.text;
 
     struct http_published published;

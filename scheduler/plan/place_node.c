@@ -60,7 +60,7 @@ bool place__is_open_for_packing(uint32_t packed_rank) {
 /* --- prefer and avoid ------------------------------------------------------------------------ */
 
 /* Affinities to services that the app does not have are ignored. */
-static void add_affinities(const struct place *p, char *const *list, size_t n, bool avoid,
+static void add_affinities(const struct place *p, const char *const *list, size_t n, bool avoid,
                            struct affinities *l) {
     for (size_t i = 0; i < n && i < LIMIT_AFFINITIES; i++) {
         struct constraint c;

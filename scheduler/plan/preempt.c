@@ -228,7 +228,7 @@ static Orlop__EntryTaskClaim *add_claim_entry(struct plan *p, const struct task 
     Orlop__EntryTaskClaim *e =
         plan__add(p, ORLOP__ENTRY__WHAT_TASK_CLAIM, &orlop__entry_task_claim__descriptor);
     if (!e) return NULL;
-    e->task = (char *) (uintptr_t) t->id;
+    e->task = t->id;
     preempt_subtract_claimed_load(p, t);
     return e;
 }
@@ -239,7 +239,7 @@ void preempt_drop_claim(struct plan *p, const struct task *t) {
 
 static void claim_node_and_evict(struct plan *p, const struct task *t,
                                  const struct eviction *from) {
-    char **ids = arena_alloc(&p->arena, (from->cost[VICTIMS] + 1) * sizeof *ids);
+    const char **ids = arena_alloc(&p->arena, (from->cost[VICTIMS] + 1) * sizeof *ids);
     Orlop__EntryTaskClaim *e = ids ? add_claim_entry(p, t) : NULL;
     if (!ids) p->error = -ENOMEM;
     if (!e) return;
@@ -247,7 +247,7 @@ static void claim_node_and_evict(struct plan *p, const struct task *t,
     e->victims = ids;
     for (; e->n_victims < from->cost[VICTIMS]; e->n_victims++) {
         const struct task *victim = from->victims[e->n_victims];
-        ids[e->n_victims] = (char *) (uintptr_t) victim->id;
+        ids[e->n_victims] = victim->id;
         if (index_set(&p->preempting.victims, (uintptr_t) victim, p) < 0) p->error = -ENOMEM;
     }
     if (loads_add(&p->loads, from->node, t->service, t->def) < 0) p->error = -ENOMEM;

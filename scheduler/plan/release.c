@@ -145,7 +145,7 @@ bool plan__release_step(struct plan *p, const struct app *a) {
         e->service = v.service->name;
         e->reason = arena_strdup(&p->arena, v.reason);
         if (e->reason)
-            str_make_printable(e->reason, ""); /* it may end in truncated UTF-8 */
+            str_make_printable(str_writable(e->reason), ""); /* it may end in truncated UTF-8 */
         else
             p->error = -ENOMEM;
     }

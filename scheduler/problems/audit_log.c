@@ -37,7 +37,8 @@ static char *template_key(const Orlop__AuditRecord *m) {
 static struct template *template_new(const Orlop__AuditRecord *from, const char *key) {
     static const Orlop__AuditRecord empty = ORLOP__AUDIT_RECORD__INIT;
     Orlop__AuditRecord m = *from;
-    char **const strings[] = {&m.user, &m.role, &m.tenant, &m.action, &m.result, &m.credential};
+    const char **const strings[] = {&m.user,   &m.role,   &m.tenant,
+                                    &m.action, &m.result, &m.credential};
     size_t bytes = sizeof(struct template) + strlen(key) + 1;
     for (size_t i = 0; i < array_len(strings); i++) bytes += strlen(*strings[i]) + 1;
     struct template *t = mem_zalloc(bytes);

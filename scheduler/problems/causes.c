@@ -63,10 +63,10 @@ bool problem_can_be_grouped(const char *code) {
 static const char *key_of(enum problem_kind kind, const char *app, const char *service,
                           const char *node, char buf[static PROBLEM_KEY_MAX]) {
     Orlop__Problem m = ORLOP__PROBLEM__INIT;
-    m.code = (char *) (uintptr_t) problem_defs[kind].code;
-    m.app = (char *) (uintptr_t) app;
-    m.service = (char *) (uintptr_t) service;
-    m.node = (char *) (uintptr_t) node;
+    m.code = problem_defs[kind].code;
+    m.app = app;
+    m.service = service;
+    m.node = node;
     return problem_key(&m, buf);
 }
 

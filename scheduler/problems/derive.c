@@ -38,16 +38,16 @@ void problem_report(const struct problem_sink *to, struct finding f, const char 
     va_start(ap, fmt);
     vsnprintf(draft, sizeof draft, fmt, ap);
     va_end(ap);
-    m.code = (char *) (uintptr_t) def->code;
-    m.severity = (char *) (uintptr_t) (f.severity ? f.severity : def->severity);
+    m.code = def->code;
+    m.severity = (f.severity ? f.severity : def->severity);
     m.since_unix_ms = f.since_ms > 0 && f.since_ms < to->now_ms ? f.since_ms : to->now_ms;
-    if (f.node) m.node = (char *) (uintptr_t) f.node;
-    if (f.app) m.app = (char *) (uintptr_t) f.app;
-    if (f.limit) m.limit = (char *) (uintptr_t) f.limit;
-    if (f.down_node) m.cause = (char *) (uintptr_t) problem_node_down_key(f.down_node->name, cause);
+    if (f.node) m.node = f.node;
+    if (f.app) m.app = f.app;
+    if (f.limit) m.limit = f.limit;
+    if (f.down_node) m.cause = problem_node_down_key(f.down_node->name, cause);
     if (f.service) {
         m.tenant = f.service->app->spec->app->tenant;
-        m.app = (char *) (uintptr_t) tenant_bare(f.service->app->name);
+        m.app = tenant_bare(f.service->app->name);
         m.service = f.service->name;
     }
     const struct hint_target target = command_hint_target(f.service ? f.service->app : NULL);

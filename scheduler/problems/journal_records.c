@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "proto/codec/arena.h"
 #include "proto/codec/sanitize.h"
 
@@ -29,7 +30,8 @@ static int put(struct map *records, const char *key, ProtobufCBinaryData value) 
     if (!m) return -ENOMEM;
     orlop__journal_record__init(m);
     m->key = memcpy(m + 1, key, key_size);
-    m->value = (ProtobufCBinaryData){.len = value.len, .data = (uint8_t *) m->key + key_size};
+    m->value = (ProtobufCBinaryData){.len = value.len,
+                                     .data = (uint8_t *) str_writable(m->key) + key_size};
     if (value.len) memcpy(m->value.data, value.data, value.len);
 
     void *old = map_get(records, key);

@@ -125,7 +125,7 @@ static void add_finding(void *ctx, const Orlop__Problem *found, int64_t delay_ms
                                   ? table_of_app(s, tenant_full(found->tenant, found->app, app))
                                   : &s->problems->leaderless;
     Orlop__Problem m = *found;
-    m.cause = (char *) (uintptr_t) problem_find_cause(t, &s->state, found, cause);
+    m.cause = problem_find_cause(t, &s->state, found, cause);
     add_to_table(t, &m, delay_ms);
 }
 

@@ -22,8 +22,8 @@ static const char *scope_of(const Orlop__Problem *m, char buf[static TENANT_FULL
 
 static struct problem *problem_new(const Orlop__Problem *from) {
     Orlop__Problem m = *from;
-    char **fields[] = {&m.code, &m.severity, &m.tenant, &m.app,   &m.service,
-                       &m.node, &m.text,     &m.remedy, &m.limit, &m.cause};
+    const char **fields[] = {&m.code, &m.severity, &m.tenant, &m.app,   &m.service,
+                             &m.node, &m.text,     &m.remedy, &m.limit, &m.cause};
     size_t size = 0;
     for (size_t i = 0; i < array_len(fields); i++) size += strlen(*fields[i]) + 1;
     struct problem *p = mem_zalloc(sizeof *p + size);

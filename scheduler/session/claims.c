@@ -35,7 +35,7 @@ static void revert_duplicate_hostname(const struct state *s, const struct node *
     if (own)
         said->hostname = own;
     else
-        *said->hostname = 0;
+        *str_writable(said->hostname) = 0;
 }
 
 /* Returns the earlier capacity as a cap on the reported one, or 0 if they are equal. */

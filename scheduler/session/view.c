@@ -381,8 +381,8 @@ static void shorten_left_over(Orlop__ViewService *out) {
 }
 
 /* NAME is NULL after an allocation failure. */
-static void add_alias(struct build *b, Orlop__ViewService *out, char *name) {
-    char **all = arena_alloc(&b->arena, (out->n_aliases + 1) * sizeof *all);
+static void add_alias(struct build *b, Orlop__ViewService *out, const char *name) {
+    const char **all = arena_alloc(&b->arena, (out->n_aliases + 1) * sizeof *all);
     if (!all || !name) {
         b->error = -ENOMEM;
         return;

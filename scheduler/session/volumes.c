@@ -19,7 +19,7 @@ static void on_found_volumes_applied(void *ctx, int status, uint64_t) {
     session_unref(s);
 }
 
-static Orlop__Entry *new_volume_entry(struct session *s, char *volume, struct arena *a) {
+static Orlop__Entry *new_volume_entry(struct session *s, const char *volume, struct arena *a) {
     Orlop__Entry *e = arena_alloc(a, sizeof *e);
     Orlop__EntryVolume *found = arena_alloc(a, sizeof *found);
     if (!e || !found) return NULL;
@@ -41,7 +41,7 @@ static int propose_found_volumes(struct session *s, const Orlop__VolumeListAnswe
     size_t n = 0;
     int r = list ? 0 : -ENOMEM;
     for (size_t i = 0; !r && i < m->n_volumes; i++) {
-        char *volume = m->volumes[i]->name;
+        const char *volume = m->volumes[i]->name;
         if (!locality_is_lost(&sched->state, volume) || map_get(&seen, volume) ||
             !str_eq(locality_node(&sched->state, volume), s->agent->name))
             continue;

@@ -128,7 +128,7 @@ static Orlop__SimNode *describe_node(const struct node *n, struct arena *a) {
     Orlop__SimNode *d = pb_new(a, sim_node);
     if (!d) return NULL;
     d->name = n->name;
-    d->state = (char *) (uintptr_t) state_of(n);
+    d->state = state_of(n);
     d->cpu_millis = n->inventory->cpu_millis;
     d->memory_bytes = n->inventory->memory_bytes;
     d->services = arena_alloc(a, (n->n_tasks + 1) * sizeof *d->services);

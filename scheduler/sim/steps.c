@@ -41,8 +41,9 @@ static int add_node(struct simulation *m, const Orlop__SimNodes *n, uint32_t i, 
     Orlop__EntryNodeUp up = ORLOP__ENTRY_NODE_UP__INIT;
     uint8_t store[16] = {1};
     char name[NAME_MAX_BYTES], kvm[] = "kvm", arch[] = "x86_64";
-    char gpu_names[DEVICES_PER_NODE_MAX][32], *gpus[DEVICES_PER_NODE_MAX];
-    char all[] = DEVICE_KIND_NVIDIA "=" DEVICE_ALL, *alias = all;
+    char gpu_names[DEVICES_PER_NODE_MAX][32];
+    const char *gpus[DEVICES_PER_NODE_MAX];
+    const char *alias = DEVICE_KIND_NVIDIA "=" DEVICE_ALL;
     if (n->gpus > DEVICES_PER_NODE_MAX)
         return err_say(why, -EINVAL, "a node has at most %d GPUs", DEVICES_PER_NODE_MAX);
     do snprintf(name, sizeof name, "node%u", m->next_node++);
@@ -141,7 +142,7 @@ static int up(struct simulation *m, Orlop__App *app, struct arena *a, struct err
                     : -ENOMEM;
 }
 
-static int down(struct simulation *m, char *app, struct err *why) {
+static int down(struct simulation *m, const char *app, struct err *why) {
     Orlop__AppRemoveRequest q = ORLOP__APP_REMOVE_REQUEST__INIT;
     if (!state_app(&m->state, app)) return err_say(why, -ENOENT, "no such app: %s", app);
     q.app = app;

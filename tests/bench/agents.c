@@ -62,7 +62,6 @@ static int64_t given_ns;      /* when an agent last got a task */
 static size_t n_lost;         /* sessions of agents that were not mute */
 static uint64_t assigned_idx; /* the highest */
 static bool slow;             /* containers do not come to run */
-static char empty[] = "", arch[] = "amd64";
 
 /* --- an agent -------------------------------------------------------------------------------- */
 
@@ -82,14 +81,14 @@ static void session_send_hello(void *ctx) {
     acked.inc = a->inc;
     acked.idx = a->idx;
     inv.hostname = a->name;
-    inv.arch = arch;
+    inv.arch = "amd64";
     inv.memory_bytes = UINT64_C(8) << 30;
     inv.cpu_millis = 4000;
     inv.rules = STATE_VERSION_NEWEST;
     h.node = a->name;
     h.store = (ProtobufCBinaryData){sizeof a->store, a->store};
     h.boot = 1;
-    h.boot_id = empty;
+    h.boot_id = "";
     h.acked = &acked;
     h.inventory = &inv;
     up.what_case = ORLOP__AGENT_UP__WHAT_HELLO;
@@ -135,7 +134,7 @@ static void say_status(struct agent *a, const char *task, enum told what) {
     Orlop__AgentUp up = ORLOP__AGENT_UP__INIT;
     Orlop__StatusBatch b = ORLOP__STATUS_BATCH__INIT;
     Orlop__TaskStatus st = ORLOP__TASK_STATUS__INIT, *list[] = {&st};
-    st.task = (char *) (uintptr_t) task;
+    st.task = task;
     st.boot = st.attempt = 1;
     st.started_unix_ms = clock_unix_ms();
     st.gone = what == TOLD_GONE;
@@ -393,7 +392,9 @@ static void join(struct agent *a, struct token *t) {
     q.state_version = STATE_VERSION_NEWEST;
     struct arena arena;
     char *key;
-    ensure(cert_new_key(&key, NULL) == 0 && cert_create_csr(key, &q.request, NULL) == 0);
+    char *csr = NULL;
+    ensure(cert_new_key(&key, NULL) == 0 && cert_create_csr(key, &csr, NULL) == 0);
+    q.request = csr;
     q.secret = (ProtobufCBinaryData){sizeof t->secret, t->secret};
     q.name = a->name;
     ask(ORLOP__METHOD__JOIN, &q.base);
@@ -403,7 +404,7 @@ static void join(struct agent *a, struct token *t) {
     ensure(in && identity_new(in->cas, in->cert, key, &a->identity, NULL) == 0);
     arena_fini(&arena);
     cert_wipe_and_free_key(key);
-    mem_free(q.request);
+    mem_free(csr);
 }
 
 /* As people do: `cluster init`, a token, and each machine joins. */
@@ -461,7 +462,9 @@ enum { APPS = 10, RACKS = 40, QUIET_MS = 1000, SCALES = 5 };
 static size_t want_given, want_gone;
 
 static void up(unsigned app, uint32_t replicas, unsigned image) {
-    char line[128], name[16], network[] = "network", key[] = "n", *words[8], *save;
+    char line[128], name[16], network[] = "network", key[] = "n";
+    const char *words[8];
+    char *save;
     struct manifest_text m;
     Orlop__AppApplyRequest r = ORLOP__APP_APPLY_REQUEST__INIT;
     size_t n = 0;
@@ -470,7 +473,7 @@ static void up(unsigned app, uint32_t replicas, unsigned image) {
     snprintf(name, sizeof name, "app%u", app);
     for (char *w = strtok_r(line, " ", &save); w; w = strtok_r(NULL, " ", &save)) words[n++] = w;
     manifest_text_init(&m);
-    manifest_text_add(&m, (char *[]){network, key}, 2);
+    manifest_text_add(&m, (const char *[]){network, key}, 2);
     manifest_text_add(&m, words, n);
     r.app = manifest_text_app(&m, name);
     write_to_api(ORLOP__METHOD__APP_APPLY, &r.base, &r.request);
@@ -478,12 +481,11 @@ static void up(unsigned app, uint32_t replicas, unsigned image) {
 }
 
 static void scale(uint32_t replicas) {
-    char app[] = "app0", service[] = "web";
     Orlop__AppScaleRequest r = ORLOP__APP_SCALE_REQUEST__INIT;
     Orlop__ScaleTo to = ORLOP__SCALE_TO__INIT, *list[] = {&to};
-    to.service = service;
+    to.service = "web";
     to.replicas = replicas;
-    r.app = app;
+    r.app = "app0";
     r.services = list;
     r.n_services = 1;
     write_to_api(ORLOP__METHOD__APP_SCALE, &r.base, &r.request);

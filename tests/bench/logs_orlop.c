@@ -58,7 +58,7 @@ static int64_t cpu_ns(void) {
     return rig_cpu_ns(rig_keeper_pid()) + rig_cpu_ns(rig_anchor_pid());
 }
 
-static void round_of(char **argv) {
+static void round_of(const char **argv) {
     long lost = 0;
     for (int k = 0; k < n_boxes; k++) {
         boxes[k] = (struct rig_box){.log_max_bytes = LOG_BYTES};
@@ -93,7 +93,7 @@ int main(int argc, char **argv) {
     rig_init(argv[3], argv[4], argv[5]);
     rig_start(argv[2]);
     char program[] = "/bin/lines";
-    char *words[] = {program, argv[6], argv[7], argv[8], NULL};
+    const char *words[] = {program, argv[6], argv[7], argv[8], NULL};
     for (char byte; read(0, &byte, 1) == 1;) round_of(words);
     rig_stop();
     return 0;

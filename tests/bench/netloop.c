@@ -20,7 +20,6 @@ void netloop(struct net *net) {
 
 void netloop_add_ipv6(Orlop__ViewNetwork *n) {
     static Orlop__Ipv6Config config = ORLOP__IPV6_CONFIG__INIT;
-    static char subnet[] = "fd00::/64";
-    config.subnet = subnet;
+    config.subnet = "fd00::/64";
     if (getenv("BENCH_IPV6")) n->ipv6 = &config;
 }

@@ -29,7 +29,7 @@ static void one(int k) {
     char program[] = "/bin/now";
     rig_box_make(&b, k);
     int64_t t0 = rig_now_ns(), t1 = 0;
-    rig_box_start(&b, (uint64_t) k + 1, (char *[]){program, NULL});
+    rig_box_start(&b, (uint64_t) k + 1, (const char *[]){program, NULL});
     while (!t1) {
         Orlop__KeeperMessage *m = rig_next();
         if (m->what_case == ORLOP__KEEPER_MESSAGE__WHAT_EXITED) t1 = rig_now_ns();

@@ -173,10 +173,10 @@ static void send_request(const Orlop__KeeperRequest *req, const int *fds, size_t
     CK(r);
 }
 
-void rig_box_start(const struct rig_box *b, uint64_t id, char **argv) {
+void rig_box_start(const struct rig_box *b, uint64_t id, const char **argv) {
     char task[RIG_TASK_MAX], cgroup[RIG_CGROUP_MAX], link_name[16], eth[] = "eth0";
     char path[] = "PATH=/bin", host[] = "orlop";
-    char *envp[] = {path};
+    const char *envp[] = {path};
     Orlop__LogOptions log = ORLOP__LOG_OPTIONS__INIT;
     log.max_bytes = (uint64_t) b->log_max_bytes;
     Orlop__SandboxSpec spec = ORLOP__SANDBOX_SPEC__INIT;

@@ -35,7 +35,7 @@ struct rig_box {
     int64_t log_max_bytes;
 };
 void rig_box_make(struct rig_box *b, int k);
-void rig_box_start(const struct rig_box *b, uint64_t id, char **argv);
+void rig_box_start(const struct rig_box *b, uint64_t id, const char **argv);
 void rig_box_signal(const struct rig_box *b, uint64_t id, int signal);
 void rig_box_close(const struct rig_box *b, uint64_t id);
 void rig_box_forget(const struct rig_box *b, uint64_t id);

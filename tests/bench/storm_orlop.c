@@ -25,7 +25,7 @@ static void start_all(void) {
     int sent = 0, running = 0;
     while (running < storm_count) {
         while (sent < storm_count && sent - running < storm_at_once) {
-            rig_box_start(&boxes[sent], (uint64_t) sent + 1, (char *[]){program, NULL});
+            rig_box_start(&boxes[sent], (uint64_t) sent + 1, (const char *[]){program, NULL});
             sent++;
         }
         Orlop__KeeperMessage *m = rig_next();

@@ -11,7 +11,7 @@ enum { TEXT_MAX = 1 << 20 };
 
 static void expand_and_compare(const char *text, const char *expected) {
     static char full[] = "A=x$B", empty[] = "B=";
-    char *entries[] = {full, empty, NULL};
+    const char *entries[] = {full, empty, NULL};
     struct buf value;
     buf_init(&value, TEXT_MAX);
     expand_variables(text, &(struct strv){.v = entries, .n = 2}, &value);

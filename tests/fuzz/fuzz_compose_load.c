@@ -20,7 +20,7 @@ static int load(const void *text, size_t n, bool open, struct compose_project **
     int fd = memfd_create("compose", MFD_CLOEXEC);
     ensure(fd >= 0 && write(fd, text, n) == (ssize_t) n);
     snprintf(name, sizeof name, "/proc/self/fd/%d", fd);
-    char *files[] = {name}, *profiles[] = {empty};
+    const char *files[] = {name}, *profiles[] = {empty};
     profiles[0] = (char[]){"*"};
     struct compose_options o = {.files = {files, 1, 1},
                                 .profiles = {profiles, 1, 1},

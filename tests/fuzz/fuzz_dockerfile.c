@@ -54,8 +54,8 @@ static int put_file(void *, const char *path, const char *content, struct err *e
 }
 
 static void dockerfile(const char *text, bool recent) {
-    char *const contexts[] = {(char[]){"a=/dir"}, (char[]){"b=docker-image://c"}, NULL};
-    char *const arguments[] = {(char[]){"V=1.2.3"}, NULL};
+    const char *const contexts[] = {"a=/dir", "b=docker-image://c", NULL};
+    const char *const arguments[] = {"V=1.2.3", NULL};
     json_auto_t *origins = need(json_array());
     const struct dockerfile_ops asks = {.origins = origins,
                                         .buildah = recent ? 139 : 128,

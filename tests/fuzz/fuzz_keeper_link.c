@@ -65,7 +65,8 @@ static const struct klink_exec_ops exec_ops = {exec_started, exec_closed, NULL};
 static void on_listed(void *ctx, Orlop__SandboxEntry *const *entries, size_t n) {
     (void) ctx;
     for (size_t i = 0; i < n; i++) check_entry(entries[i]);
-    char task[] = "1.2.3", word[] = "sh", *argv[] = {word};
+    char task[] = "1.2.3", word[] = "sh";
+    const char *argv[] = {word};
     Orlop__KeeperExec e = ORLOP__KEEPER_EXEC__INIT;
     uint64_t id;
     e.task = task;

@@ -10,7 +10,7 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static void expire(const struct backup_index *index) {
-    static char marker[] = "newest"; /* the input may repeat an ID */
+    static const char marker[] = "newest"; /* the input may repeat an ID */
     const Orlop__BackupRetention policy = backup_retention_default();
     Orlop__BackupInfo *newest = index->catalogs[index->n_catalogs - 1];
     auto_strv struct strv expired = {0};

@@ -30,7 +30,7 @@ static void write_compose_file(const char *path, const uint8_t *labels, size_t s
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     auto_free char *path = scratch_path("compose.yaml");
-    const struct compose_options options = {.files = {&path, 1, 1},
+    const struct compose_options options = {.files = {(const char *[]){path}, 1, 1},
                                             .project_name = "fuzz",
                                             .project_directory = "/nonexistent",
                                             .environ = (char *const[]){NULL}};

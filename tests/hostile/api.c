@@ -42,7 +42,7 @@ struct sound {
     Orlop__RestartPolicy restart;
     Orlop__Logging logging;
     Orlop__ServiceNetwork joins, *join_list[MANY];
-    char *words[MANY];
+    const char *words[MANY];
 };
 
 static char text[HUGE_BYTES + 1];
@@ -282,7 +282,7 @@ static void refused(const char *name, uint32_t method, const ProtobufCMessage *q
 
 static void try_requests(void) {
     static uint8_t id_bytes[1 << 20];
-    static char *many[200000];
+    static const char *many[200000];
     Orlop__RequestId id = ORLOP__REQUEST_ID__INIT;
     Orlop__AppApplyRequest apply_q = ORLOP__APP_APPLY_REQUEST__INIT;
     Orlop__AppScaleRequest scale = ORLOP__APP_SCALE_REQUEST__INIT;

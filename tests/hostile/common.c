@@ -75,7 +75,7 @@ void hostile_end(struct rig_spec *s, struct container_process *p) {
 
 /* --- exec --- */
 
-static void fill(Orlop__KeeperExec *e, const struct hostile_exec *x, char **argv) {
+static void fill(Orlop__KeeperExec *e, const struct hostile_exec *x, const char **argv) {
     orlop__keeper_exec__init(e);
     for (; x->argv[e->n_argv]; e->n_argv++) {
         ensure(e->n_argv < RIG_ARGS_MAX);
@@ -111,7 +111,7 @@ void hostile_exec(const struct container_process *p, const struct hostile_exec *
                                          .stdio = {null, out[1], out[1]},
                                          .devpts_fd = -1};
     Orlop__KeeperExec e;
-    char *argv[RIG_ARGS_MAX];
+    const char *argv[RIG_ARGS_MAX];
     fill(&e, x, argv);
     struct container_process child;
     struct err err = {.code = 0};

@@ -38,7 +38,8 @@ static int64_t host_instance(void) {
 
 /* The device of the file system that a terminal of an exec lies on. */
 static int64_t terminal_of(const struct container_process *p, int devpts) {
-    static char *argv[] = {(char *) (uintptr_t) "/bin/attack", (char *) (uintptr_t) "terminal"};
+    static const char *argv[] = {(char *) (uintptr_t) "/bin/attack",
+                                 (char *) (uintptr_t) "terminal"};
     Orlop__KeeperExec x = ORLOP__KEEPER_EXEC__INIT;
     const struct container_exec where = {.target_pidfd = p->pidfd,
                                          .target_pid = p->pid,

@@ -377,7 +377,7 @@ static bool try_one(struct client *c, const struct row *row, const char *method,
     struct answer got;
     if (tenant) {
         Orlop__ForTenant m = ORLOP__FOR_TENANT__INIT;
-        m.tenant = (char *) (uintptr_t) tenant;
+        m.tenant = tenant;
         m.method = row->method;
         m.body.len = protobuf_c_message_get_packed_size(q);
         m.body.data = zeroed(&a, m.body.len + 1);

@@ -138,7 +138,7 @@ int main(int argc, char **argv) {
     request.app = argv[2];
     request.follow = true;
     request.tail = -1;
-    request.services = argv + 4;
+    request.services = (const char **) (void *) (argv + 4);
     request.n_services = (size_t) argc - 4;
     uint8_t body[SMALL];
     if (protobuf_c_message_get_packed_size(&request.base) > sizeof body) return 2;

@@ -45,7 +45,7 @@ Orlop__RequestId *made_request(void) {
     return &id;
 }
 
-void made_labels(struct state *s, char *node, const char *const *labels, size_t n) {
+void made_labels(struct state *s, const char *node, const char *const *labels, size_t n) {
     Orlop__NodeLabelRequest r = ORLOP__NODE_LABEL_REQUEST__INIT;
     Orlop__KeyValue kv[LABELS_MAX], *set[LABELS_MAX];
     char text[LABELS_MAX][64];
@@ -68,10 +68,15 @@ void made_labels(struct state *s, char *node, const char *const *labels, size_t 
 }
 
 void made_gpus(Orlop__Inventory *inv, size_t n) {
-    static char names[8][40], *gpus[8], all[] = "nvidia.com/gpu=all", *alias = all;
+    static char names[8][40];
+    static const char *gpus[8];
+    static char all[] = "nvidia.com/gpu=all";
+    static const char *alias = all;
     ensure(n <= 8);
-    for (size_t i = 0; i < n; i++)
-        snprintf(gpus[i] = names[i], sizeof *names, "nvidia.com/gpu=%zu", i);
+    for (size_t i = 0; i < n; i++) {
+        gpus[i] = names[i];
+        snprintf(names[i], sizeof *names, "nvidia.com/gpu=%zu", i);
+    }
     inv->reports_devices = true;
     inv->devices = gpus;
     inv->n_devices = n;
@@ -111,7 +116,8 @@ void made_placing(struct state *s, bool pack, uint32_t percent) {
 
 static void add_line(struct manifest_text *m, const char *text) {
     auto_free char *line = mem_strdup(text);
-    char *words[WORDS_MAX], *save;
+    const char *words[WORDS_MAX];
+    char *save;
     size_t n = 0;
     ensure(line);
     for (char *w = strtok_r(line, " ", &save); w; w = strtok_r(NULL, " ", &save)) {

@@ -18,7 +18,7 @@ void made_gpus(Orlop__Inventory *inv, size_t n);
 /* Up. LABELS: "key=value", N of them. */
 void made_node(struct state *s, const char *name, const Orlop__Inventory *inv,
                const char *const *labels, size_t n);
-void made_labels(struct state *s, char *node, const char *const *labels, size_t n);
+void made_labels(struct state *s, const char *node, const char *const *labels, size_t n);
 /* PERCENT: of processors and memory that may be reserved; 0: as it is. */
 void made_placing(struct state *s, bool pack, uint32_t percent);
 /* LINES: manifest_text.h */

@@ -340,7 +340,7 @@ static void option(struct manifest_text *m, Orlop__Service *s, const char *key, 
     }
 }
 
-static void add_service(struct manifest_text *m, char **words, size_t n) {
+static void add_service(struct manifest_text *m, const char **words, size_t n) {
     Orlop__Service *s = make(m, &orlop__service__descriptor);
     s->name = keep(m, words[1]);
     s->image = keep(m, "image:1");
@@ -359,7 +359,7 @@ static void add_service(struct manifest_text *m, char **words, size_t n) {
     m->services[m->app.n_services++] = s;
 }
 
-static void add_network(struct manifest_text *m, char **words, size_t n) {
+static void add_network(struct manifest_text *m, const char **words, size_t n) {
     Orlop__Network *net = make(m, &orlop__network__descriptor);
     net->key = keep(m, words[1]);
     for (size_t i = 2; i < n; i++) {
@@ -384,7 +384,7 @@ static void add_network(struct manifest_text *m, char **words, size_t n) {
     m->networks[m->app.n_networks++] = net;
 }
 
-static void add_volume(struct manifest_text *m, char **words, size_t n) {
+static void add_volume(struct manifest_text *m, const char **words, size_t n) {
     Orlop__Volume *v = make(m, &orlop__volume__descriptor);
     v->key = keep(m, words[1]);
     for (size_t i = 2; i < n; i++) {
@@ -400,7 +400,7 @@ static void add_volume(struct manifest_text *m, char **words, size_t n) {
     m->volumes[m->app.n_volumes++] = v;
 }
 
-void manifest_text_add(struct manifest_text *m, char **words, size_t n) {
+void manifest_text_add(struct manifest_text *m, const char **words, size_t n) {
     ensure(n >= 2);
     if (str_eq(words[0], "service")) {
         add_service(m, words, n);

@@ -33,7 +33,7 @@ struct manifest_text {
 void manifest_text_init(struct manifest_text *m);
 void manifest_text_fini(struct manifest_text *m);
 /* WORDS: the line's. Aborts on what it does not know: tests are ours. */
-void manifest_text_add(struct manifest_text *m, char **words, size_t n);
+void manifest_text_add(struct manifest_text *m, const char **words, size_t n);
 /* The app as collected; networks' full names are made. Borrowed. */
 Orlop__App *manifest_text_app(struct manifest_text *m, const char *name);
 

@@ -39,8 +39,8 @@ void rig_tear_down(struct rig *r);
 /* A spec that runs ARGV in a fresh root, with the default capabilities. */
 struct rig_spec {
     Orlop__SandboxSpec spec;
-    char *argv[RIG_ARGS_MAX];
-    char *env[8];
+    const char *argv[RIG_ARGS_MAX];
+    const char *env[8];
     char strings[4096]; /* of both, and the host name: a sandbox has no heap of ours */
     int fds[16];
     size_t n_fds;

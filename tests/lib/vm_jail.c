@@ -53,7 +53,7 @@ enum {
 };
 
 static struct {
-    char **argv; /* from PROGRAM on */
+    const char **argv; /* from PROGRAM on */
     int argc;
     bool emulated, templates, links, suspends;
     int input; /* the workload's if its output is redirected; 0: none */
@@ -99,8 +99,9 @@ static int make_order(unsigned number) {
     Orlop__VmTap tap = ORLOP__VM_TAP__INIT, *taps[] = {&tap};
     Orlop__VmTemplate template = ORLOP__VM_TEMPLATE__INIT;
     Orlop__VmOrder order = ORLOP__VM_ORDER__INIT;
-    char task[] = "1", host[] = "vm", path[] = "PATH=/bin:/usr/bin", *env[] = {path},
-         eth[] = "eth0";
+    char task[] = "1", host[] = "vm", path[] = "PATH=/bin:/usr/bin";
+    const char *env[] = {path};
+    char eth[] = "eth0";
     spec.task = task;
     spec.hostname = host;
     spec.argv = vm.argv + 6;
@@ -354,7 +355,7 @@ int main(int argc, char **argv) {
     const char *mode = argc > 1 && str_starts(argv[1], "--") ? argv[1] : "";
     vm.emulated = vm_check_kvm_works(&err) < 0;
     if (str_eq(mode, "--accelerator")) return puts(vm.emulated ? "tcg" : "kvm") < 0;
-    vm.argv = argv + 1 + (*mode != 0);
+    vm.argv = (const char **) (void *) (argv + 1 + (*mode != 0));
     vm.argc = argc - 1 - (*mode != 0);
     vm.links = str_eq(mode, "--copies");
     vm.templates = vm.links || str_eq(mode, "--warm-turns");

@@ -101,7 +101,6 @@ static size_t shout_at(const char *path) { /* how many bytes there were */
 
 int main(void) {
     static uint8_t bytes[GUEST_DATA_MAX];
-    char kernel[] = "honest";
     Orlop__GuestHello hello = ORLOP__GUEST_HELLO__INIT;
     Orlop__GuestUp m = ORLOP__GUEST_UP__INIT;
     if (getpid() != 1) return 2; /* outside its guest, it would power off the host */
@@ -109,7 +108,7 @@ int main(void) {
     load_modules();
     int port = open_port();
     hello.version = GUEST_VERSION;
-    hello.kernel = kernel;
+    hello.kernel = "honest";
     m.what_case = ORLOP__GUEST_UP__WHAT_HELLO;
     m.hello = &hello;
     say(port, &m);

@@ -134,10 +134,10 @@ static Orlop__RequestId next_id(void) {
     return id;
 }
 
-static void apply(char **w, size_t n) {
+static void apply(const char **w, size_t n) {
     Orlop__AppApplyRequest r = ORLOP__APP_APPLY_REQUEST__INIT;
     Orlop__RequestId id = next_id();
-    char *force[WORDS_MAX];
+    const char *force[WORDS_MAX];
     r.request = &id;
     r.app = manifest_text_app(&client.manifest, w[1]);
     r.remove_orphans = true;
@@ -153,7 +153,7 @@ static void apply(char **w, size_t n) {
     manifest_text_init(&client.manifest);
 }
 
-static void scale(char **w, size_t n) {
+static void scale(const char **w, size_t n) {
     Orlop__AppScaleRequest r = ORLOP__APP_SCALE_REQUEST__INIT;
     Orlop__RequestId id = next_id();
     Orlop__ScaleTo to[WORDS_MAX], *list[WORDS_MAX];
@@ -173,7 +173,7 @@ static void scale(char **w, size_t n) {
     send_write(ORLOP__METHOD__APP_SCALE, &r.base);
 }
 
-static void restart(char **w, size_t n) {
+static void restart(const char **w, size_t n) {
     Orlop__AppRestartRequest r = ORLOP__APP_RESTART_REQUEST__INIT;
     Orlop__RequestId id = next_id();
     r.request = &id;
@@ -184,10 +184,10 @@ static void restart(char **w, size_t n) {
 }
 
 /* VERB APP [NAME...] [signal=N]; `again` is the restart of containers. */
-static void life(char **w, size_t n, Orlop__LifeVerb verb) {
+static void life(const char **w, size_t n, Orlop__LifeVerb verb) {
     Orlop__AppLifeRequest r = ORLOP__APP_LIFE_REQUEST__INIT;
     Orlop__RequestId id = next_id();
-    char *names[WORDS_MAX];
+    const char *names[WORDS_MAX];
     uint32_t signal = 0;
     r.request = &id;
     r.verb = verb;
@@ -211,7 +211,7 @@ static Orlop__LifeVerb life_verb(const char *word) {
     return ORLOP__LIFE_VERB__LIFE_UNSET;
 }
 
-static void drop(char **w, size_t n) {
+static void drop(const char **w, size_t n) {
     Orlop__AppRemoveRequest r = ORLOP__APP_REMOVE_REQUEST__INIT;
     Orlop__RequestId id = next_id();
     r.request = &id;
@@ -220,7 +220,7 @@ static void drop(char **w, size_t n) {
     send_write(ORLOP__METHOD__APP_REMOVE, &r.base);
 }
 
-static void mode(char **w) {
+static void mode(const char **w) {
     static const char *const words[] = {"active", "cordoned", "draining"};
     Orlop__NodeModeRequest r = ORLOP__NODE_MODE_REQUEST__INIT;
     Orlop__RequestId id = next_id();
@@ -238,7 +238,7 @@ static void rebalance(void) {
     send_write(ORLOP__METHOD__NODE_REBALANCE, &r.base);
 }
 
-static void canary(char **w) {
+static void canary(const char **w) {
     Orlop__CanaryDecideRequest r = ORLOP__CANARY_DECIDE_REQUEST__INIT;
     Orlop__RequestId id = next_id();
     r.request = &id;
@@ -248,7 +248,8 @@ static void canary(char **w) {
 }
 
 void sim_client_write(char *line) {
-    char *words[WORDS_MAX], *save;
+    const char *words[WORDS_MAX];
+    char *save;
     size_t n = 0;
     for (char *w = strtok_r(line, " ", &save); w && n < WORDS_MAX; w = strtok_r(NULL, " ", &save))
         words[n++] = w;

@@ -76,8 +76,8 @@ int keeper_client_fd(const struct keeper_client *c) {
     return c->peer->fd;
 }
 
-int keeper_client_check(char *const *argv, size_t n_argv, char *const *env, size_t n_env,
-                        struct err *err) {
+int keeper_client_check(const char *const *argv, size_t n_argv, const char *const *env,
+                        size_t n_env, struct err *err) {
     (void) argv;
     (void) n_argv;
     (void) env;

@@ -222,21 +222,18 @@ int app_history(struct cli *cli, int argc, char **argv) {
 
 /* --- diff ------------------------------------------------------------------------------------ */
 
-static void print_change(char sign, char *path, char *value) {
-    str_make_printable(path, "");
-    str_make_printable(value, "");
-    printf("%c %s: %s\n", sign, path, value);
+static void print_change(char sign, const char *path, const char *value) {
+    printf("%c %s: %s\n", sign, render_printable(path), render_printable(value));
 }
 
 static void print_diff(const Orlop__AppDiff *d) {
-    char redacted[] = "(redacted)";
     printf("--- revision %" PRIu64 "\n+++ revision %" PRIu64 "\n", d->from, d->to);
     for (size_t i = 0; i < d->n_changes; i++) {
         const Orlop__AppChange *m = d->changes[i];
         if (!str_eq(m->kind, "added"))
-            print_change('-', m->path, m->redacted ? redacted : m->before);
+            print_change('-', m->path, m->redacted ? "(redacted)" : m->before);
         if (!str_eq(m->kind, "removed"))
-            print_change('+', m->path, m->redacted ? redacted : m->after);
+            print_change('+', m->path, m->redacted ? "(redacted)" : m->after);
     }
     if (d->truncated)
         fprintf(stderr, "orlop: only the first %zu changes are shown\n", d->n_changes);

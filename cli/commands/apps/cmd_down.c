@@ -127,7 +127,7 @@ static void choose_of(const Orlop__App *spec, const char *app, bool local, struc
     }
 }
 
-static bool is_there(struct client *c, char *image, struct arena *a) {
+static bool is_there(struct client *c, const char *image, struct arena *a) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     Orlop__ImageInfo *answer;
     q.name = image;

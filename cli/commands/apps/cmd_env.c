@@ -57,7 +57,7 @@ struct change_options {
 /* --- writing a change ------------------------------------------------------------------------ */
 
 /* *RET is NULL if the app has no source, or if the client may not see sources. */
-static int find_source(struct client *c, char *app, struct arena *a,
+static int find_source(struct client *c, const char *app, struct arena *a,
                        const Orlop__SourceInfo **ret) {
     Orlop__SourceListRequest q = ORLOP__SOURCE_LIST_REQUEST__INIT;
     const Orlop__SourceList *list;
@@ -82,7 +82,7 @@ static int check_can_deploy(const char *app, const Orlop__SourceInfo *source) {
     return 0;
 }
 
-static int redeploy_source(struct client *c, char *app) {
+static int redeploy_source(struct client *c, const char *app) {
     Orlop__SourceSyncRequest q = ORLOP__SOURCE_SYNC_REQUEST__INIT;
     q.app = app;
     q.redeploy = true;

@@ -39,7 +39,7 @@ static void print_changes(char *text) {
 }
 
 /* Its newest commit may have failed, or the accepted one may no longer serve. */
-static void warn_unless_current(struct client *c, char *app) {
+static void warn_unless_current(struct client *c, const char *app) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__SourceListRequest q = ORLOP__SOURCE_LIST_REQUEST__INIT;
     Orlop__SourceList *list;
@@ -64,7 +64,7 @@ static int show_plan(struct client *c, Orlop__SourcePromoteRequest *q) {
     printf("Revision %" PRIu64 " of %s, for %s:\n", plan->from_revision, q->from_app, q->app);
     if (plan->commit) print_commit("Commit:", plan->commit);
     if (plan->current) print_commit("Replaces:", plan->current);
-    print_changes(plan->changes);
+    print_changes(str_writable(plan->changes));
     if (!str_eq(q->from_app, q->app)) warn_unless_current(c, q->from_app);
     if (!*plan->error) return 0;
 

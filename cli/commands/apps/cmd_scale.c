@@ -27,7 +27,7 @@ static int parse_target(const char *text, Orlop__ScaleTo *to, struct arena *a) {
     if (!eq || eq == text || str_to_u32(eq + 1, UINT32_MAX, &to->replicas) < 0)
         return args_error(&usage, "'%s' is not SERVICE=NUMBER", text);
     to->service = need(arena_strdup(a, text));
-    to->service[eq - text] = 0;
+    str_writable(to->service)[eq - text] = 0;
     return 0;
 }
 
@@ -82,7 +82,7 @@ int cmd_scale(struct cli *cli, int argc, char **argv) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     size_t n = (size_t) args.n;
     Orlop__ScaleTo **targets = need(arena_alloc(&a, n * sizeof *targets));
-    char **names = need(arena_alloc(&a, n * sizeof *names));
+    const char **names = need(arena_alloc(&a, n * sizeof *names));
     uint32_t *replicas = need(arena_alloc(&a, n * sizeof *replicas));
     for (size_t i = 0; i < n && !r; i++) {
         targets[i] = need(arena_alloc(&a, sizeof **targets));

@@ -122,7 +122,7 @@ int source_report_sync(Orlop__SourceInfo *m) {
     if (str_eq(m->state, "failed") || !last || !last->commit) return report_failure(m);
     const char *id = render_printable(last->commit->id);
     const bool rejected = str_eq(m->state, "rejected");
-    str_make_printable(last->log, "\n\t");
+    str_make_printable(str_writable(last->log), "\n\t");
     if (!rejected) fputs(last->log, stderr);
     if (!rejected && !m->attempted) {
         printf("%s: no new commit; %.7s was revision %" PRIu64 "\n", app, id, last->revision);
@@ -225,7 +225,7 @@ static void print_commit_deploy_log(Orlop__SourceRun *m) {
     printf("%s%s\n", *m->error ? ": " : "", render_printable(m->error));
     for (size_t i = 1; i < m->n_errors; i++)
         printf("Also:    %s\n", render_printable(m->errors[i]));
-    str_make_printable(m->log, "\n\t");
+    str_make_printable(str_writable(m->log), "\n\t");
     printf("\n%s", m->log);
 }
 
@@ -341,7 +341,7 @@ static int run_source_action(struct cli *cli, const struct usage *usage, const c
                              int argc, char **argv) {
     Orlop__SourceChangeRequest q = ORLOP__SOURCE_CHANGE_REQUEST__INIT;
     struct remove_command each = {ORLOP__SOURCE_METHOD__SOURCE_CHANGE, &q.base, &q.app};
-    q.action = (char *) (uintptr_t) action;
+    q.action = action;
     return remove_run(cli, usage, &each, argc, argv);
 }
 

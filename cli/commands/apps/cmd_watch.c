@@ -104,20 +104,19 @@ static int load_watch_rules(struct watch *w, const struct args *only) {
 /* --- actions ---------------------------------------------------------------------------------- */
 
 /* Runs another command with the same app and Compose files. */
-static int run_cli_command(struct watch *w, int (*run)(struct cli *, int, char **), char **words) {
+static int run_cli_command(struct watch *w, int (*run)(struct cli *, int, char **),
+                           const char **words) {
     int n = 0;
     while (words[n]) n++;
-    return run(w->cli, n, words);
+    return run(w->cli, n, str_argv(words));
 }
-
-#define WORD(text) ((char *) (uintptr_t) (text)) /* commands do not modify argv */
 
 /* Deploys the watched services and their dependencies. */
 static int run_up_for_watched_services(struct watch *w) {
-    char **up = need(mem_array((size_t) w->args->n + 4, sizeof *up));
-    up[0] = WORD("up");
-    up[1] = WORD("--build");
-    up[2] = WORD("--wait");
+    const char **up = need(mem_array((size_t) w->args->n + 4, sizeof *up));
+    up[0] = "up";
+    up[1] = "--build";
+    up[2] = "--wait";
     for (int i = 0; i < w->args->n; i++) up[i + 3] = w->args->operands[i];
     int r = run_cli_command(w, cmd_up, up);
     mem_free(up);
@@ -126,19 +125,14 @@ static int run_up_for_watched_services(struct watch *w) {
 }
 
 static int rebuild(struct watch *w, const char *service) {
-    char *up[] = {WORD("up"),
-                  WORD("--build"),
-                  WORD("--no-deps"),
-                  WORD("--wait"),
-                  WORD(service),
-                  w->quiet ? WORD("--quiet-pull") : NULL,
-                  NULL};
+    const char *up[] = {
+        "up", "--build", "--no-deps", "--wait", service, w->quiet ? "--quiet-pull" : NULL, NULL};
     int r = run_cli_command(w, cmd_up, up);
     return r || !w->prune ? r : image_prune_replaced(w->cli);
 }
 
 static int restart(struct watch *w, const char *service) {
-    return watch_restart(w->cli, WORD(compose_name(w->project)), WORD(service));
+    return watch_restart(w->cli, compose_name(w->project), service);
 }
 
 static int exec_in_containers(struct watch *w, const struct trigger *t,
@@ -147,18 +141,18 @@ static int exec_in_containers(struct watch *w, const struct trigger *t,
     size_t n = 0, most = 9;
     for (const char *const *s = what->exec; *s; s++) most++;
     for (const char *const *s = what->exec_env; *s; s++) most += 2;
-    char **words = need(mem_array(most, sizeof *words));
-    words[n++] = WORD("exec");
-    words[n++] = WORD("-T");
-    if (what->exec_user) words[n++] = WORD("-u"), words[n++] = WORD(what->exec_user);
-    if (what->exec_directory) words[n++] = WORD("-w"), words[n++] = WORD(what->exec_directory);
-    if (what->exec_privileged) words[n++] = WORD("--privileged");
+    const char **words = need(mem_array(most, sizeof *words));
+    words[n++] = "exec";
+    words[n++] = "-T";
+    if (what->exec_user) words[n++] = "-u", words[n++] = what->exec_user;
+    if (what->exec_directory) words[n++] = "-w", words[n++] = what->exec_directory;
+    if (what->exec_privileged) words[n++] = "--privileged";
     for (const char *const *s = what->exec_env; *s; s++) {
-        words[n++] = WORD("-e");
-        words[n++] = WORD(*s);
+        words[n++] = "-e";
+        words[n++] = *s;
     }
     size_t place = n++;
-    for (const char *const *s = what->exec; *s; s++) words[n++] = WORD(*s);
+    for (const char *const *s = what->exec; *s; s++) words[n++] = *s;
     int r = 0;
     for (size_t i = 0; i < containers->n && !r; i++) {
         words[place] = containers->v[i];
@@ -185,16 +179,16 @@ static int add_sync_target_container(struct watch *w, const Orlop__TaskInfo *t, 
     ret->failed |= failed && !t->stopped;
     ensure(strv_add(&ret->all, t->task) == 0);
     if (state == ORLOP__TASK_STATE__RUNNING) ensure(strv_add(&ret->running, t->task) == 0);
-    return between ? watch_stop_container(w->cli, WORD(compose_name(w->project)), t->name) : 0;
+    return between ? watch_stop_container(w->cli, compose_name(w->project), t->name) : 0;
 }
 
 static int find_containers(struct watch *w, const char *service, struct found *ret) {
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    char *name = WORD(service);
+    const char *name = service;
     const struct args names = {.operands = &name, .n = 1};
     const struct containers_query q = {
-        .app = WORD(compose_name(w->project)), .names = &names, .all = true};
+        .app = compose_name(w->project), .names = &names, .all = true};
     Orlop__TaskListAnswer *list;
     int r = client_open(w->cli, &c);
     if (!r) r = containers_list(c, &q, &a, &list);
@@ -309,10 +303,10 @@ static void run_triggers(struct watch *w, const struct strv *changed) {
 static int64_t image_created_at(struct watch *w, const char *service) {
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    char *name = WORD(service);
+    const char *name = service;
     const struct args names = {.operands = &name, .n = 1};
     const struct containers_query q = {
-        .app = WORD(compose_name(w->project)), .names = &names, .all = true};
+        .app = compose_name(w->project), .names = &names, .all = true};
     Orlop__TaskListAnswer *list;
     Orlop__ImageRef m = ORLOP__IMAGE_REF__INIT;
     struct err err = {0};

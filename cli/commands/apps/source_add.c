@@ -28,7 +28,7 @@ static const struct usage usage = {
     .min = 2,
     .max = 2};
 
-static int prompt_for_token(struct arena *a, char **ret) {
+static int prompt_for_token(struct arena *a, const char **ret) {
     char *typed = NULL;
     const int r = prompt_line("Access token: ", true, "a file", &typed);
     if (r) return r;
@@ -38,7 +38,7 @@ static int prompt_for_token(struct arena *a, char **ret) {
 }
 
 /* Such files are often pasted or saved on Windows. ssh needs a key with LF, and with one at its end. */
-static int read_credential(const char *path, bool one_line, struct arena *a, char **ret) {
+static int read_credential(const char *path, bool one_line, struct arena *a, const char **ret) {
     auto_free char *text = NULL;
     struct err err = {0};
     size_t len = 0;
@@ -51,7 +51,8 @@ static int read_credential(const char *path, bool one_line, struct arena *a, cha
                         err.text);
     if (r < 0) return cli_fail(EXIT_USAGE, "cannot read %s: %s", path, err.text);
     const size_t n = strlen(text);
-    char *to = *ret = need(arena_alloc(a, n + 2));
+    char *to = need(arena_alloc(a, n + 2));
+    *ret = to;
     for (const char *c = text + strspn(text, " \t\r\n"); *c; c++)
         if (*c != '\r') to[len++] = *c;
     while (len && isspace((unsigned char) to[len - 1])) to[--len] = '\0';
@@ -62,7 +63,7 @@ static int read_credential(const char *path, bool one_line, struct arena *a, cha
 }
 
 static int read_ssh_file(const char *path, const char *(*repair)(const char *text, struct buf *ret),
-                         struct arena *a, char **ret) {
+                         struct arena *a, const char **ret) {
     const int r = read_credential(path, false, a, ret);
     if (r || !path) return r;
 
@@ -74,7 +75,7 @@ static int read_ssh_file(const char *path, const char *(*repair)(const char *tex
     return defect ? cli_fail(EXIT_USAGE, "%s %s", path, defect) : 0;
 }
 
-static int read_ca(const char *path, struct arena *a, char **ret) {
+static int read_ca(const char *path, struct arena *a, const char **ret) {
     const int r = read_credential(path, false, a, ret);
     if (r || !path || strstr(*ret, "CERTIFICATE-----")) return r;
     return cli_fail(EXIT_USAGE, "%s is not a certificate in PEM format", path);
@@ -118,7 +119,7 @@ static void warn_of_risks(const Orlop__SourceSettings *m, const Orlop__SourceCre
         render_message("orlop: warning: the status token is sent without encryption");
 }
 
-static bool is_paused(struct client *c, char *app) {
+static bool is_paused(struct client *c, const char *app) {
     Orlop__SourceListRequest q = ORLOP__SOURCE_LIST_REQUEST__INIT;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     const Orlop__SourceList *m = NULL;

@@ -22,7 +22,7 @@ static const struct usage usage = {
 static int change_key(struct client *c, char *app, const char *action) {
     Orlop__SourceKeyChangeRequest q = ORLOP__SOURCE_KEY_CHANGE_REQUEST__INIT;
     q.app = app;
-    q.action = (char *) (uintptr_t) action;
+    q.action = action;
     return client_write(c, ORLOP__SOURCE_METHOD__SOURCE_KEY_CHANGE, &q);
 }
 

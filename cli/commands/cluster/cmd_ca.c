@@ -62,7 +62,7 @@ static void print_json(const Orlop__Cluster *m) {
 
 static void print_names(const Orlop__Cluster *m) {
     for (size_t i = 0; i < m->n_principals; i++) {
-        str_make_printable(m->principals[i]->name, "");
+        render_printable(m->principals[i]->name);
         puts(m->principals[i]->name);
     }
 }

@@ -90,7 +90,7 @@ static int save_scheduler_addresses(const char *dir, const char *host, const Orl
     m.members = need(mem_array(all->n_members + 1, sizeof *m.members));
     m.members[0] = &first;
     m.n_members = 1;
-    first.address = (char *) (uintptr_t) address_with_port(host, address);
+    first.address = address_with_port(host, address);
     for (size_t i = 0; i < all->n_members; i++) {
         if (str_eq(all->members[i]->address, address))
             first = *all->members[i];
@@ -421,7 +421,7 @@ static void add_context_row(json_t *list, const char *name, bool current) {
     auto_strv struct strv urls = {0};
     context_read_list_file(name, CONTEXT_SSH, &urls);
     if (urls.n) {
-        str_make_printable(urls.v[0], "");
+        str_make_printable(str_writable(urls.v[0]), "");
         ensure(json_array_append_new(list, row(name, current, "admin", urls.v[0])) == 0);
         return;
     }

@@ -136,7 +136,7 @@ static int node_ls(struct cli *cli, int argc, char **argv) {
     return list_run(cli, &verb, argc, argv);
 }
 
-static int inspect_one(void *ctx, struct client *c, char *name, struct arena *a) {
+static int inspect_one(void *ctx, struct client *c, const char *name, struct arena *a) {
     const char *const *format = ctx;
     Orlop__NodeInspectRequest q = ORLOP__NODE_INSPECT_REQUEST__INIT;
     q.node = name;
@@ -180,7 +180,7 @@ static int node_label(struct cli *cli, int argc, char **argv) {
     q.node = args.operands[0];
     q.set = need(arena_alloc(&a, (size_t) args.n * sizeof *q.set));
     q.remove = need(arena_alloc(&a, (size_t) args.n * sizeof *q.remove));
-    for (int i = 1; i < args.n && !r; i++) r = parse_label(args.operands[i], &q, &a);
+    for (int i = 1; i < args.n && !r; i++) r = parse_label(str_writable(args.operands[i]), &q, &a);
     Orlop__WriteAnswer *answer;
     if (!r) r = client_open(cli, &c);
     if (!r) {

@@ -99,7 +99,7 @@ static int load_app(struct run *r, struct step *s) {
     struct compose_project *p = NULL;
     const struct compose_options model = {.more = s->model, .no_files = true};
     struct cli with = *r->cli;
-    char *file = s->file ? need(arena_strdup(&r->arena, s->file)) : NULL;
+    const char *file = s->file ? need(arena_strdup(&r->arena, s->file)) : NULL;
     if (s->model) with.project = (struct project_flags){0};
     if (file) with.project.files = (struct strv){.v = &file, .n = 1};
     if (s->app) with.project.name = s->app;
@@ -195,7 +195,7 @@ static int run_all_steps(struct run *r, const struct sim_options *w, const struc
 static void print_unplaced_replicas(const Orlop__SimOutcome *o, FILE *out) {
     for (size_t i = 0; i < o->n_troubles; i++) {
         const Orlop__SimTrouble *t = o->troubles[i];
-        str_make_printable(t->why, "");
+        render_printable(t->why);
         fprintf(out, "%s/%s, %u replica%s: %s\n", t->app, t->service, t->replicas,
                 t->replicas == 1 ? "" : "s", t->why);
     }

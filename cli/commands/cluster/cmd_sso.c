@@ -108,7 +108,7 @@ static int sso_set(struct cli *cli, int argc, char **argv) {
 }
 
 /* Splits TEXT in place. */
-static int parse_condition(const struct usage *usage, char *text, Orlop__SsoRule *ret) {
+static int parse_condition(const struct usage *usage, const char *text, Orlop__SsoRule *ret) {
     char *sign = strchr(text, '=');
     if (!sign) return args_error(usage, "'%s' is not CLAIM=VALUE, such as groups=developers", text);
     *sign = '\0';

@@ -120,7 +120,7 @@ static int warn_of_missing_node_features(struct client *c, const struct add *add
     if (!n || !n->inventory) return r;
     warn_of_unencrypted_traffic(nodes, n);
     if (!add->microvm || *n->inventory->microvms) return 0;
-    str_make_printable(n->inventory->no_microvms, "");
+    render_printable(n->inventory->no_microvms);
     fprintf(stderr, "orlop: warning: node %s cannot run micro-VMs: %s\n", name,
             n->inventory->no_microvms);
     return 0;

@@ -57,7 +57,7 @@ static const struct usage rebalance_usage = {
 
 /* --- modes ---------------------------------------------------------------------------------- */
 
-static int set_mode(struct client *c, char *name, Orlop__NodeMode mode, struct arena *a) {
+static int set_mode(struct client *c, const char *name, Orlop__NodeMode mode, struct arena *a) {
     Orlop__NodeModeRequest q = ORLOP__NODE_MODE_REQUEST__INIT;
     Orlop__WriteAnswer *answer;
     q.node = name;
@@ -65,7 +65,7 @@ static int set_mode(struct client *c, char *name, Orlop__NodeMode mode, struct a
     return client_call_write(c, ORLOP__METHOD__NODE_MODE, &q, a, &answer);
 }
 
-static int activate_one(void *, struct client *c, char *name, struct arena *a) {
+static int activate_one(void *, struct client *c, const char *name, struct arena *a) {
     return set_mode(c, name, ORLOP__NODE_MODE__NODE_ACTIVE, a);
 }
 
@@ -73,7 +73,7 @@ int node_activate(struct cli *cli, int argc, char **argv) {
     return each_run(cli, &activate_usage, NULL, activate_one, NULL, argc, argv);
 }
 
-static int cordon_one(void *, struct client *c, char *name, struct arena *a) {
+static int cordon_one(void *, struct client *c, const char *name, struct arena *a) {
     return set_mode(c, name, ORLOP__NODE_MODE__NODE_CORDONED, a);
 }
 
@@ -114,7 +114,7 @@ static void print_new_blockers(struct drain *d, const char *node, const Orlop__N
 }
 
 /* -EAGAIN: tasks remain. -EBUSY: the drain is blocked. */
-static int poll_drain(struct drain *d, struct client *c, char *name) {
+static int poll_drain(struct drain *d, struct client *c, const char *name) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__NodeInspectRequest q = ORLOP__NODE_INSPECT_REQUEST__INIT;
     q.node = name;
@@ -130,7 +130,7 @@ static int poll_drain(struct drain *d, struct client *c, char *name) {
     return r;
 }
 
-static int count_only_copies(struct client *c, char *name, struct arena *a, size_t *ret) {
+static int count_only_copies(struct client *c, const char *name, struct arena *a, size_t *ret) {
     Orlop__NodeInspectRequest q = ORLOP__NODE_INSPECT_REQUEST__INIT;
     const Orlop__NodeInfo *n;
     q.node = name;
@@ -139,7 +139,7 @@ static int count_only_copies(struct client *c, char *name, struct arena *a, size
     return r;
 }
 
-static int drain_one(void *ctx, struct client *c, char *name, struct arena *a) {
+static int drain_one(void *ctx, struct client *c, const char *name, struct arena *a) {
     struct drain *d = ctx;
     struct node_failovers failovers = {0};
     int r = d->detach ? 0 : node_failovers_list_expected(c, name, a, &failovers);
@@ -201,7 +201,7 @@ int node_drain(struct cli *cli, int argc, char **argv) {
 
 /* --- demote, rm ------------------------------------------------------------------------------- */
 
-static int demote_one(void *, struct client *c, char *name, struct arena *a) {
+static int demote_one(void *, struct client *c, const char *name, struct arena *a) {
     Orlop__MemberRemoveRequest q = ORLOP__MEMBER_REMOVE_REQUEST__INIT;
     Orlop__WriteAnswer *answer;
     q.node = name;
@@ -222,7 +222,7 @@ struct node_removal {
     bool force;
 };
 
-static int rm_one(void *ctx, struct client *c, char *name, struct arena *) {
+static int rm_one(void *ctx, struct client *c, const char *name, struct arena *) {
     const struct node_removal *rm = ctx;
     char context[CONTEXT_NAME_MAX];
     Orlop__NodeRemoveRequest q = ORLOP__NODE_REMOVE_REQUEST__INIT;

@@ -45,7 +45,7 @@ static bool report_backed_up(const Orlop__DataList *list, const char *node) {
     return any;
 }
 
-int node_data_report(struct client *c, char *node, bool advise, bool *ret_any) {
+int node_data_report(struct client *c, const char *node, bool advise, bool *ret_any) {
     Orlop__NodeInspectRequest q = ORLOP__NODE_INSPECT_REQUEST__INIT;
     Orlop__DataListRequest data = ORLOP__DATA_LIST_REQUEST__INIT;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);

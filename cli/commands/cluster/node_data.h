@@ -7,6 +7,6 @@
 
 /* Lists the volumes and snapshots that only NODE has, on standard error. ADVISE: also print how to
  * keep them. RET_ANY (may be NULL): the list is not empty. Returns an exit code. */
-int node_data_report(struct client *c, char *node, bool advise, bool *ret_any);
+int node_data_report(struct client *c, const char *node, bool advise, bool *ret_any);
 
 #endif

@@ -82,7 +82,7 @@ void lost_primaries_print(const struct lost_primaries *l) {
 
 /* An app replaces data in one operation at a time. That may be the failover of another of its services, or one that an
  * interrupted command has begun. If the operation is blocked, the next request reports it. */
-static int await_running_swap(struct client *c, char *app) {
+static int await_running_swap(struct client *c, const char *app) {
     Orlop__SwapStatusRequest q = ORLOP__SWAP_STATUS_REQUEST__INIT;
     q.app = app;
     for (;;) {

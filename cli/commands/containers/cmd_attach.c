@@ -26,7 +26,8 @@ struct attach {
 };
 
 /* Selects the first running container, or the one given by --index. */
-static int select_container(struct attach *x, char *app, char *name, const Orlop__TaskInfo **ret) {
+static int select_container(struct attach *x, char *app, const char *name,
+                            const Orlop__TaskInfo **ret) {
     Orlop__TaskListRequest q = ORLOP__TASK_LIST_REQUEST__INIT;
     if (app) q.app = app;
     q.services = &name;
@@ -57,7 +58,7 @@ static int wait_for_exit_code(struct attach *x, const Orlop__TaskInfo *t, uint64
     }
 }
 
-static int attach(struct cli *cli, struct attach *x, char *app, char *name) {
+static int attach(struct cli *cli, struct attach *x, char *app, const char *name) {
     const Orlop__TaskInfo *t;
     const Orlop__TaskInspectAnswer *whole;
     uint64_t seen = 0;

@@ -39,13 +39,13 @@ static void add_term(struct exec *x) {
 /* "-e NAME" takes the value from here. */
 static int complete_env(struct exec *x) {
     for (size_t i = 0; i < x->env.n; i++) {
-        char *entry = x->env.v[i];
+        const char *entry = x->env.v[i];
         if (entry[0] == '=' || !entry[0])
             return args_error(&usage, "-e: '%s' is not NAME=VALUE", entry);
         if (strchr(entry, '=')) continue;
         const char *value = getenv(entry);
         x->env.v[i] = need(mem_printf("%s=%s", entry, value ? value : ""));
-        mem_free(entry);
+        mem_free(str_writable(entry));
     }
     return 0;
 }

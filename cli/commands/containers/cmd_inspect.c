@@ -37,13 +37,13 @@ static void *try_request(struct inspect *x, uint32_t method, const ProtobufCMess
     return r < 0 ? NULL : answer;
 }
 
-static Orlop__NetworkListAnswer *fetch_networks(struct inspect *x, char *name) {
+static Orlop__NetworkListAnswer *fetch_networks(struct inspect *x, const char *name) {
     Orlop__NetworkListRequest q = ORLOP__NETWORK_LIST_REQUEST__INIT;
     q.name = name;
     return try_request(x, ORLOP__METHOD__NETWORK_LIST, &q.base);
 }
 
-static const Orlop__App *fetch_spec(struct inspect *x, char *app) {
+static const Orlop__App *fetch_spec(struct inspect *x, const char *app) {
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
     q.app = app;
     q.as_accepted = true;
@@ -56,7 +56,7 @@ static const Orlop__VolumeListAnswer *fetch_volumes(struct inspect *x) {
     return try_request(x, ORLOP__METHOD__VOLUME_LIST, &q.base);
 }
 
-static json_t *inspect_container(struct inspect *x, char *name) {
+static json_t *inspect_container(struct inspect *x, const char *name) {
     Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
     q.task = name;
     const Orlop__TaskInspectAnswer *t = try_request(x, ORLOP__METHOD__TASK_INSPECT, &q.base);
@@ -71,26 +71,26 @@ static json_t *inspect_container(struct inspect *x, char *name) {
     return docker_container(t, &around);
 }
 
-static json_t *inspect_service(struct inspect *x, char *name) {
+static json_t *inspect_service(struct inspect *x, const char *name) {
     const Orlop__App *app = x->app ? fetch_spec(x, x->app) : NULL;
     for (size_t i = 0; app && i < app->n_services; i++)
         if (str_eq(app->services[i]->name, name)) return docker_service(app, app->services[i]);
     return NULL;
 }
 
-static json_t *inspect_volume(struct inspect *x, char *name) {
+static json_t *inspect_volume(struct inspect *x, const char *name) {
     const Orlop__VolumeListAnswer *a = fetch_volumes(x);
     for (size_t i = 0; a && i < a->n_volumes; i++)
         if (str_eq(a->volumes[i]->name, name)) return docker_volume(a->volumes[i]);
     return NULL;
 }
 
-static json_t *inspect_network(struct inspect *x, char *name) {
+static json_t *inspect_network(struct inspect *x, const char *name) {
     const Orlop__NetworkListAnswer *a = fetch_networks(x, name);
     return a && a->n_networks ? docker_network(a->networks[0]) : NULL;
 }
 
-static json_t *inspect_node(struct inspect *x, char *name) {
+static json_t *inspect_node(struct inspect *x, const char *name) {
     Orlop__NodeInspectRequest q = ORLOP__NODE_INSPECT_REQUEST__INIT;
     q.node = name;
     const Orlop__NodeInfo *n = try_request(x, ORLOP__METHOD__NODE_INSPECT, &q.base);
@@ -99,7 +99,7 @@ static json_t *inspect_node(struct inspect *x, char *name) {
 
 static const struct {
     const char *type;
-    json_t *(*find)(struct inspect *x, char *name);
+    json_t *(*find)(struct inspect *x, const char *name);
 } kinds[] = {{"container", inspect_container},
              {"service", inspect_service},
              {"volume", inspect_volume},
@@ -107,7 +107,7 @@ static const struct {
              {"node", inspect_node}};
 
 /* TYPE NULL: the first kind that has NAME. */
-static json_t *find(struct inspect *x, const char *type, char *name) {
+static json_t *find(struct inspect *x, const char *type, const char *name) {
     json_t *found = NULL;
     for (size_t i = 0; i < array_len(kinds) && !found; i++)
         if (!type || str_eq(type, kinds[i].type)) found = kinds[i].find(x, name);

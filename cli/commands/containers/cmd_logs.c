@@ -145,7 +145,7 @@ int cmd_logs(struct cli *cli, int argc, char **argv) {
     o.how.revisions = q.history && !mode_of(cli)->attaches;
     if (!r) {
         if (app) q.app = app;
-        q.services = replica ? &replica : args.operands;
+        q.services = replica ? (const char *[]){replica} : args.operands;
         q.n_services = (size_t) args.n;
         r = logview_run(cli, o.how, &q);
         if (r == EXIT_NOT_FOUND && !args.n && mode_of(cli)->by_file) r = EXIT_OK; /* no app yet */

@@ -83,17 +83,18 @@ static int print_published_ports(const struct port *q, const char *name,
     return r;
 }
 
-static int list_ports(struct cli *cli, const struct port *q, char *name) {
+static int list_ports(struct cli *cli, const struct port *q, const char *name) {
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     const struct args names = {.operands = &name, .n = 1};
     struct containers_query m = {.names = &names};
     Orlop__TaskListAnswer *list;
-    int r = project_app(cli, true, &m.app);
+    auto_free char *app = NULL;
+    int r = project_app(cli, true, &app);
+    m.app = app;
     if (!r) r = client_open(cli, &c);
     if (!r) r = containers_list(c, &m, &a, &list);
     if (!r) r = print_published_ports(q, name, list);
-    mem_free(m.app);
     return r;
 }
 

@@ -75,7 +75,7 @@ static int check_target_and_print_mapping(struct client *c, Orlop__PortForwardRe
     int r = client_try_decode(c, ORLOP__METHOD__PORT_FORWARD, &q.base,
                               &orlop__port_forward_data__descriptor, &a, (void **) &target, &err);
     if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
-    if (*target->container) str_make_printable(target->container, "");
+    if (*target->container) str_make_printable(str_writable(target->container), "");
     print_forwarding(listener, address, target->container, q.port);
     return 0;
 }

@@ -31,7 +31,7 @@ struct ps {
     struct rows rows;
     const Orlop__App *spec;
     char *app; /* NULL: all */
-    char **only;
+    const char **only;
     int n_only;
     struct strv status; /* empty: any */
 };

@@ -33,12 +33,12 @@ struct run {
     uint32_t wait_timeout_s; /* 0: the default */
     struct client *client;
     Orlop__App *app;           /* the one-off's manifest */
-    char *created;             /* name of the one-off service */
+    const char *created;       /* name of the one-off service */
     struct arena status_arena; /* the latest status of the container */
     struct arena arena;
 };
 
-static int create_oneoff_container(struct run *x, char **ret_name) {
+static int create_oneoff_container(struct run *x, const char **ret_name) {
     Orlop__AppRunRequest q = ORLOP__APP_RUN_REQUEST__INIT;
     q.app = x->app;
     q.service = x->created = oneoff_convert_service(&x->what, x->app, &x->arena, ret_name);
@@ -59,7 +59,7 @@ static int send_lifecycle_request(struct run *x, const char *name, Orlop__LifeVe
                                   struct err *err) {
     Orlop__AppLifeRequest q = ORLOP__APP_LIFE_REQUEST__INIT;
     Orlop__RequestId id;
-    char *names[] = {need(arena_strdup(&x->arena, name))};
+    const char *names[] = {need(arena_strdup(&x->arena, name))};
     client_request_id(x->client, &id);
     q.request = &id;
     q.app = x->app->name;
@@ -132,7 +132,7 @@ static int stop_and_remove(struct run *x, const char *name, uint64_t *seen) {
     return EXIT_FAILED;
 }
 
-static int attach_and_wait_for_exit(struct cli *cli, struct run *x, char *name) {
+static int attach_and_wait_for_exit(struct cli *cli, struct run *x, const char *name) {
     uint64_t seen = CONTAINER_ABSENT;
     const Orlop__TaskInfo *t;
     int code = 0, r = wait_for_container_state(x, name, ORLOP__TASK_STATE__STARTING, &seen, &t);
@@ -177,7 +177,7 @@ static int wait_until_started_and_print_id(struct run *x, const char *name) {
 }
 
 static int run(struct cli *cli, struct run *x) {
-    char *name = NULL;
+    const char *name = NULL;
     x->images.cli = cli;
     int r = oneoff_prepare(&x->what, &x->images, &x->arena, &x->app);
     x->client = x->images.client;

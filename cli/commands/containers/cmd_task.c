@@ -59,7 +59,7 @@ static int task_ls(struct cli *cli, int argc, char **argv) {
     return r;
 }
 
-static int inspect_one(void *ctx, struct client *c, char *name, struct arena *a) {
+static int inspect_one(void *ctx, struct client *c, const char *name, struct arena *a) {
     const char *const *format = ctx;
     Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
     q.task = name;

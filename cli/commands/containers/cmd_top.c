@@ -83,8 +83,9 @@ int cmd_top(struct cli *cli, int argc, char **argv) {
     if (quiet) rows.only = "PID";
     rows.stream = q.stream;
     r = rows_check_format(&usage, rows.format);
-    if (!r) r = project_app(cli, true, &q.of.app);
+    auto_free char *app = NULL;
+    if (!r) r = project_app(cli, true, &app);
+    q.of.app = app;
     if (!r) r = usage_poll_run(cli, &q);
-    mem_free(q.of.app);
     return r;
 }

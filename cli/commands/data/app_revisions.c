@@ -66,7 +66,7 @@ static int begins_with_app(struct cli *cli, struct client *c, const struct args 
     return r;
 }
 
-static void print_warnings(char *const *warnings, size_t n) {
+static void print_warnings(const char *const *warnings, size_t n) {
     for (size_t i = 0; i < n; i++) render_message("orlop: warning: %s", warnings[i]);
 }
 

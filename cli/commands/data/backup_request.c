@@ -20,7 +20,7 @@ static int read_credentials(const char *file, struct arena *a, Orlop__BackupRepo
     return r < 0 ? cli_fail(EXIT_USAGE, "%s: %s", file, err.text) : 0;
 }
 
-int backup_read_passphrase(const char *file, bool is_new, struct arena *a, char **ret) {
+int backup_read_passphrase(const char *file, bool is_new, struct arena *a, const char **ret) {
     auto_passphrase struct passphrase p = {0};
     int r = prompt_passphrase(file, is_new, &p);
     if (r) return r;
@@ -38,7 +38,8 @@ int backup_read_passphrase(const char *file, bool is_new, struct arena *a, char 
 }
 
 int backup_read_repository_options(const struct usage *u, const struct repository_options *o,
-                                   char *url, struct arena *a, Orlop__BackupRepository **ret) {
+                                   const char *url, struct arena *a,
+                                   Orlop__BackupRepository **ret) {
     struct err err = {0};
     if (!url && (o->passphrase_file || o->credentials_file))
         return args_error(u, "--passphrase-file and --credentials-file need a REPOSITORY");

@@ -26,10 +26,11 @@ struct repository_options {
     }
 
 /* As prompt_passphrase, for a restic repository. */
-must_use int backup_read_passphrase(const char *file, bool is_new, struct arena *a, char **ret);
+must_use int backup_read_passphrase(const char *file, bool is_new, struct arena *a,
+                                    const char **ret);
 /* URL may be NULL, for the cluster's repository; *RET is then unchanged. */
 must_use int backup_read_repository_options(const struct usage *u,
-                                            const struct repository_options *o, char *url,
+                                            const struct repository_options *o, const char *url,
                                             struct arena *a, Orlop__BackupRepository **ret);
 /* For client_stream. CTX is the RET_SNAPSHOT of backup_request. */
 must_use int backup_print_progress(void *ctx, const uint8_t *body, size_t len);

@@ -69,7 +69,7 @@ static int get_status(struct client *c, struct arena *a, const Orlop__BackupStat
     return r;
 }
 
-static void print_lines(const char *heading, char *const *lines, size_t n) {
+static void print_lines(const char *heading, const char *const *lines, size_t n) {
     if (n) printf("\n%s:\n", heading);
     for (size_t i = 0; i < n; i++) printf("  %s\n", render_printable(lines[i]));
 }
@@ -305,7 +305,7 @@ static int backup_ls(struct cli *cli, int argc, char **argv) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     int r = args_parse(cli, &ls_usage, opts, false, argc, argv, &args);
     if (!r) r = rows_check_format(&ls_usage, rows.format);
-    char *url = r ? NULL : args.operands[0];
+    const char *url = r ? NULL : args.operands[0];
     const char *app = url && !strpbrk(url, ":/") ? steal_ptr(&url) : NULL;
     if (!r) r = backup_read_repository_options(&ls_usage, &repository, url, &a, &q.repository);
     if (!r) r = client_open(cli, &c);

@@ -103,7 +103,7 @@ static char *normalize_data_entry_name(const char *name) {
     return full;
 }
 
-static int remove_one(void *ctx, struct client *c, char *name, struct arena *a) {
+static int remove_one(void *ctx, struct client *c, const char *name, struct arena *a) {
     Orlop__DataRemoveRequest q = ORLOP__DATA_REMOVE_REQUEST__INIT;
     auto_free char *full = normalize_data_entry_name(name);
     q.name = full;

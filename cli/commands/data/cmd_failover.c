@@ -143,7 +143,8 @@ int cmd_failover(struct cli *cli, int argc, char **argv) {
     auto_free char *app = NULL;
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    char *service = args.operands[0], *slash = strchr(service, '/'); /* as `status` names it */
+    const char *service = args.operands[0],
+               *slash = strchr(service, '/'); /* as `status` names it */
     if (slash) {
         app = need(mem_strndup(service, (size_t) (slash - service)));
         service = slash + 1;

@@ -109,7 +109,7 @@ static int secret_ls(struct cli *cli, int argc, char **argv) {
 }
 
 /* A secret and a config can have the same name. */
-static int inspect_one(void *format, struct client *c, char *name, struct arena *a) {
+static int inspect_one(void *format, struct client *c, const char *name, struct arena *a) {
     Orlop__ContentListRequest q = ORLOP__CONTENT_LIST_REQUEST__INIT;
     q.name = name;
     const Orlop__ContentListAnswer *m;
@@ -121,7 +121,7 @@ static int inspect_one(void *format, struct client *c, char *name, struct arena 
     return r;
 }
 
-static int remove_one(void *ctx, struct client *c, char *name, struct arena *a) {
+static int remove_one(void *ctx, struct client *c, const char *name, struct arena *a) {
     const bool *config = ctx;
     Orlop__ContentRemoveRequest q = ORLOP__CONTENT_REMOVE_REQUEST__INIT;
     (void) a;

@@ -36,8 +36,8 @@ static const struct usage rm_usage = {
 
 static void print_created(const Orlop__SnapInfo *m) {
     char all[RENDER_BYTES_MAX], added[RENDER_BYTES_MAX];
-    str_make_printable(m->name, "");
-    str_make_printable(m->app, "");
+    render_printable(m->name);
+    render_printable(m->app);
     fprintf(stderr, "%s: %s saved%s, %s of it new; paused for %u ms\n", m->app,
             render_bytes(m->bytes, all), m->memory ? " with memory" : "",
             render_bytes(m->new_bytes, added), (m->still_us + 999) / 1000);
@@ -130,7 +130,7 @@ static int snapshot_ls(struct cli *cli, int argc, char **argv) {
     return list_run(cli, &verb, argc, argv);
 }
 
-static int inspect_snapshot(void *ctx, struct client *c, char *name, struct arena *a) {
+static int inspect_snapshot(void *ctx, struct client *c, const char *name, struct arena *a) {
     const char *const *format = ctx;
     Orlop__SnapListRequest q = ORLOP__SNAP_LIST_REQUEST__INIT;
     Orlop__SnapListAnswer *answer;

@@ -80,7 +80,7 @@ static int list(struct client *c, struct arena *a, Orlop__VolumeListAnswer **ret
     return r;
 }
 
-static int inspect_one(void *ctx, struct client *c, char *name, struct arena *a) {
+static int inspect_one(void *ctx, struct client *c, const char *name, struct arena *a) {
     const char *const *format = ctx;
     Orlop__VolumeListAnswer *m;
     int r = list(c, a, &m);
@@ -159,7 +159,7 @@ struct volume_removal {
     const char *node;
 };
 
-static int remove_one(void *ctx, struct client *c, char *name, struct arena *a) {
+static int remove_one(void *ctx, struct client *c, const char *name, struct arena *a) {
     const struct volume_removal *how = ctx;
     struct err err = {0};
     Orlop__VolumeRef q = ORLOP__VOLUME_REF__INIT;

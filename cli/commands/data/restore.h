@@ -7,11 +7,11 @@
 #include "snapshot_files.h"
 
 struct restore_app {
-    char **services;
+    const char **services;
     size_t n_services;
     char *snapshot, *backup, *file; /* the source: at most one is set */
     struct import_choice import;    /* for a file */
-    char *node;                     /* for a backup; may be NULL, like the next */
+    const char *node;               /* for a backup; may be NULL, like the next */
     char *path;
     bool binds, dry_run, undo, accept, detach, yes;
     bool keep; /* save the replaced data as a snapshot */
@@ -22,11 +22,11 @@ struct restore_app {
 int restore_app(struct cli *cli, struct client *c, const struct usage *u, const struct args *args,
                 struct restore_app *how);
 /* Downloads HOW's backup of APP into a temporary snapshot, whose name is allocated in A. */
-must_use int restore_fetch_backup_snapshot(struct client *c, char *app,
+must_use int restore_fetch_backup_snapshot(struct client *c, const char *app,
                                            const struct restore_app *how, struct arena *a,
-                                           char **ret_name);
+                                           const char **ret_name);
 /* Removes a temporary snapshot. Nodes keep its files for as long as a restore or clone needs them. */
-void restore_remove_temp_snapshot(struct client *c, char *name);
+void restore_remove_temp_snapshot(struct client *c, const char *name);
 
 struct restore_cluster {
     struct repository_options repository;
@@ -38,7 +38,8 @@ struct restore_cluster {
 };
 
 /* URL NULL: the cluster's repository. */
-int restore_cluster(struct cli *cli, const struct usage *u, char *url, struct restore_cluster *how);
+int restore_cluster(struct cli *cli, const struct usage *u, const char *url,
+                    struct restore_cluster *how);
 /* From a file of `orlop backup state`. */
 int restore_state(struct cli *cli, const char *file, const struct restore_cluster *how,
                   bool show_plan);

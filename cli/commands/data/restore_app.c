@@ -39,8 +39,8 @@ static int set_app_from_snapshot(struct client *c, struct arena *a,
     return r;
 }
 
-int restore_fetch_backup_snapshot(struct client *c, char *app, const struct restore_app *how,
-                                  struct arena *a, char **ret_name) {
+int restore_fetch_backup_snapshot(struct client *c, const char *app, const struct restore_app *how,
+                                  struct arena *a, const char **ret_name) {
     Orlop__BackupFetchRequest q = ORLOP__BACKUP_FETCH_REQUEST__INIT;
     char name[SNAP_TEMPORARY_NAME_MAX];
     if (!str_eq(how->backup, "latest") &&
@@ -56,7 +56,7 @@ int restore_fetch_backup_snapshot(struct client *c, char *app, const struct rest
     return backup_fetch(c, &q);
 }
 
-void restore_remove_temp_snapshot(struct client *c, char *name) {
+void restore_remove_temp_snapshot(struct client *c, const char *name) {
     Orlop__SnapRemoveRequest q = ORLOP__SNAP_REMOVE_REQUEST__INIT;
     Orlop__RequestId id;
     struct err err = {0};
@@ -175,7 +175,7 @@ static void keep_temp_snapshot_alive(void *ctx) {
     (void) request_plan(ctx, &a, &plan, &err);
 }
 
-static int find_snapshot(const struct app_restore *x, char *name) {
+static int find_snapshot(const struct app_restore *x, const char *name) {
     Orlop__SnapListRequest list = ORLOP__SNAP_LIST_REQUEST__INIT;
     Orlop__SnapListAnswer *answer;
     list.name = name;
@@ -252,7 +252,7 @@ static int restore_from_source(struct app_restore *x) {
 }
 
 /* The app may have been removed. A name that is both an app and a service means the app, unless -p is given. */
-static int operand_is_app(const struct app_restore *x, char *name, bool *ret) {
+static int operand_is_app(const struct app_restore *x, const char *name, bool *ret) {
     const Orlop__App *app = NULL;
     bool is_service = false;
     int r = 0;
@@ -286,7 +286,8 @@ int restore_app(struct cli *cli, struct client *c, const struct usage *u, const 
     if (r) return r;
     if (app) q->app = app;
     if (how->path) q->path = how->path;
-    for (size_t len = strlen(q->path); len > 1 && q->path[len - 1] == '/';) q->path[--len] = 0;
+    for (size_t len = strlen(q->path); len > 1 && q->path[len - 1] == '/';)
+        str_writable(q->path)[--len] = 0;
     q->binds = how->binds;
     q->undo = how->undo;
     q->accept = how->accept;

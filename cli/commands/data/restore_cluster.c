@@ -93,7 +93,7 @@ static int plan_and_restore(struct cli *cli, Orlop__BackupRestoreRequest *q,
     return 0;
 }
 
-int restore_cluster(struct cli *cli, const struct usage *u, char *url,
+int restore_cluster(struct cli *cli, const struct usage *u, const char *url,
                     struct restore_cluster *how) {
     Orlop__BackupRestoreRequest q = ORLOP__BACKUP_RESTORE_REQUEST__INIT;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);

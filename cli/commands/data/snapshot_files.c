@@ -58,7 +58,8 @@ static int write_pack(void *ctx, const uint8_t *body, size_t len) {
     return fd_write_all(*(const int *) ctx, body, len);
 }
 
-static int write_snapshot(struct client *c, char *name, int fd, struct arena *a, struct err *err) {
+static int write_snapshot(struct client *c, const char *name, int fd, struct arena *a,
+                          struct err *err) {
     Orlop__SnapHeadRequest q = ORLOP__SNAP_HEAD_REQUEST__INIT;
     Orlop__SnapReadRequest part = ORLOP__SNAP_READ_REQUEST__INIT;
     const Orlop__SnapFileHead *head;
@@ -83,7 +84,7 @@ static int write_snapshot(struct client *c, char *name, int fd, struct arena *a,
     return r;
 }
 
-static int export_to(struct client *c, char *name, const char *path) {
+static int export_to(struct client *c, const char *name, const char *path) {
     struct err err = {0};
     struct atomic_file f = {.fd = STDOUT_FILENO};
     struct arena a;
@@ -162,7 +163,7 @@ static int report_imported(const struct buf *answer, struct arena *a, const Orlo
         arena_unpack(a, &orlop__snap_info__descriptor, buf_str(answer), answer->len);
     if (!m || !*m->name) return err_say(err, -EBADMSG, "malformed response from the scheduler");
     for (size_t i = 0; i < m->n_left_out; i++) render_message("not included: %s", m->left_out[i]);
-    str_make_printable(m->name, "");
+    render_printable(m->name);
     *ret = m;
     return 0;
 }

@@ -21,7 +21,7 @@ static const struct usage backup_verify_usage = {
                "routes, wait for its health checks, and remove it.",
     .max = 1};
 
-static void print_services(char **names, size_t n, const char *result) {
+static void print_services(const char **names, size_t n, const char *result) {
     for (size_t i = 0; i < n; i++) printf("%s: %s\n", render_printable(names[i]), result);
 }
 

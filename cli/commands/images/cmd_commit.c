@@ -45,7 +45,7 @@ struct commit {
 
 /* --- the container -------------------------------------------------------------------------- */
 
-static int find_container(struct commit *x, char *app, char *name) {
+static int find_container(struct commit *x, char *app, const char *name) {
     Orlop__TaskListRequest q = ORLOP__TASK_LIST_REQUEST__INIT;
     if (app) q.app = app;
     q.services = &name;
@@ -83,10 +83,9 @@ static int pause_or_unpause_container(struct cli *cli, struct commit *x, Orlop__
 static int export_rootfs_to_tar(struct commit *x, const char *path) {
     auto_fd int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0) return cli_fail(EXIT_FAILED, "%s: %s", path, err_text(errno));
-    static char root[] = "/";
     Orlop__CopyRequest q = ORLOP__COPY_REQUEST__INIT;
     q.task = x->from->info->task;
-    q.path = root;
+    q.path = "/";
     q.one_mount = true;
     const struct console console = {.no_stdin = true, .keeps_signals = true, .out = fd};
     int code;
@@ -156,7 +155,7 @@ static int write_layout(const struct commit *x, json_t *config, const char *laye
     return r < 0 ? cli_fail(EXIT_FAILED, "%s", err.text) : 0;
 }
 
-static int make_image(struct cli *cli, struct commit *x, char *name) {
+static int make_image(struct cli *cli, struct commit *x, const char *name) {
     json_t *config;
     int r =
         commit_config(x->client, x->from, &x->changes, x->author, x->message, &x->arena, &config);

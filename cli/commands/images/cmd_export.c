@@ -17,18 +17,17 @@ static const struct usage usage = {
     .max = 1,
 };
 
-static int export(struct cli *cli, char *name, uint32_t index, int out) {
+static int export(struct cli *cli, const char *name, uint32_t index, int out) {
     auto_free char *app = NULL;
     struct client *c = NULL;
     int code = project_app(cli, true, &app);
     if (!code) code = client_open(cli, &c);
     if (code) return code;
-    static char root[] = "/";
     Orlop__CopyRequest q = ORLOP__COPY_REQUEST__INIT;
     if (app) q.app = app;
     q.service = name;
     q.slot = index;
-    q.path = root;
+    q.path = "/";
     q.one_mount = true;
     const struct console console = {.no_stdin = true, .keeps_signals = true, .out = out};
     enum console_end end = console_run(c, &console, ORLOP__METHOD__COPY, &q.base, &code);
@@ -36,7 +35,7 @@ static int export(struct cli *cli, char *name, uint32_t index, int out) {
     return end == CONSOLE_DETACHED ? EXIT_INTERRUPTED : code;
 }
 
-static int export_to(struct cli *cli, char *name, uint32_t index, const char *path) {
+static int export_to(struct cli *cli, const char *name, uint32_t index, const char *path) {
     struct atomic_file f;
     struct err err = {0};
     if (atomic_file_open_in_place(&f, path, &err) < 0) return cli_fail(EXIT_FAILED, "%s", err.text);

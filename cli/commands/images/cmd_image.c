@@ -164,7 +164,7 @@ static int print_template(const char *template, const Orlop__ImageInfo *m) {
     return r;
 }
 
-static int inspect_one(void *ctx, struct client *c, char *name, struct arena *a) {
+static int inspect_one(void *ctx, struct client *c, const char *name, struct arena *a) {
     const char *const *format = ctx;
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     q.name = name;
@@ -188,7 +188,7 @@ static int image_inspect(struct cli *cli, int argc, char **argv) {
     return each_run(cli, &inspect_usage, opts, inspect_one, &format, argc, argv);
 }
 
-static int remove_one(void *ctx, struct client *c, char *name, struct arena *a) {
+static int remove_one(void *ctx, struct client *c, const char *name, struct arena *a) {
     const bool *force = ctx;
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     q.name = name;

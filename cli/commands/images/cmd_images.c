@@ -115,8 +115,9 @@ int cmd_images(struct cli *cli, int argc, char **argv) {
     q.of.names = &args;
     if (quiet) q.rows.only = "Digest";
     r = rows_check_format(&usage, q.rows.format);
-    if (!r) r = project_app(cli, true, &q.of.app);
+    auto_free char *app = NULL;
+    if (!r) r = project_app(cli, true, &app);
+    q.of.app = app;
     if (!r) r = list_images(cli, &q);
-    mem_free(q.of.app);
     return r;
 }

@@ -20,7 +20,7 @@ static const struct usage usage = {
     .max = -1,
     .others = others};
 
-static int push_one(void *ctx, struct client *c, char *name, struct arena *a) {
+static int push_one(void *ctx, struct client *c, const char *name, struct arena *a) {
     struct image_pull *p = ctx;
     const Orlop__ImageInfo *m;
     bool fresh;

@@ -41,8 +41,8 @@ static struct lookup request_image(struct check *k, uint32_t method, const Orlop
 }
 
 /* Each name is requested once, because registries have rate limits. */
-static const struct lookup *resolve_in_registry_cached(struct check *k, char *name,
-                                                       char *platform) {
+static const struct lookup *resolve_in_registry_cached(struct check *k, const char *name,
+                                                       const char *platform) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     auto_free char *key = need(mem_printf("%s %s", name, platform));
     struct lookup *l = map_get(&k->lookups, key);
@@ -59,7 +59,7 @@ static const struct lookup *resolve_in_registry_cached(struct check *k, char *na
 }
 
 /* Whether the name is that of a built or imported image, which no registry has. */
-static bool is_built_or_imported_image(struct check *k, char *name) {
+static bool is_built_or_imported_image(struct check *k, const char *name) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     q.name = name;
     q.known = true;
@@ -69,9 +69,8 @@ static bool is_built_or_imported_image(struct check *k, char *name) {
 
 /* The registry resolves a tag for the platform of the requesting node, which may not be the service's. */
 static const struct lookup *latest_image_for_service(struct check *k, const Orlop__Service *s) {
-    static char any[] = "";
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
-    const struct lookup *l = resolve_in_registry_cached(k, s->image, any);
+    const struct lookup *l = resolve_in_registry_cached(k, s->image, "");
     if (l->image && str_eq(l->image->digest, s->image_digest)) return l;
     q.name = s->image_digest;
     const Orlop__ImageInfo *deployed = request_image(k, ORLOP__METHOD__IMAGE_INSPECT, &q).image;
@@ -102,7 +101,7 @@ static void check_service(struct check *k, const char *app, const Orlop__Service
                                                  unknown ? l->error.text : "")) == 0);
 }
 
-static int check_app(struct check *k, char *app) {
+static int check_app(struct check *k, const char *app) {
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
     Orlop__AppSpecAnswer *response;
     q.app = app;

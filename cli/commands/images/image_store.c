@@ -176,7 +176,7 @@ static int print_history(const struct rows *rows, const Orlop__ImageInfo *m) {
     return rows_print(rows, list);
 }
 
-static int history_one(void *ctx, struct client *c, char *name, struct arena *a) {
+static int history_one(void *ctx, struct client *c, const char *name, struct arena *a) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     q.name = name;
     Orlop__ImageInfo *answer;

@@ -141,7 +141,7 @@ static void write_text(struct events *ev, const Orlop__Event *e) {
     const char *subject = !str_empty(e->name)      ? e->name
                           : !str_empty(e->service) ? e->service
                                                    : e->app;
-    if (e->text) str_make_printable(e->text, "");
+    if (e->text) render_printable(e->text);
     duration_stamp(e->time_unix_ms * 1000000, stamp);
     buf_printf(&b, "%.23sZ  %-20s  %s%s%s\n", stamp, e->kind, subject,
                str_empty(e->text) ? "" : "  ", e->text);

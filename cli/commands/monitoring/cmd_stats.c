@@ -103,8 +103,9 @@ int cmd_stats(struct cli *cli, int argc, char **argv) {
     q.live.of.names = &args;
     if (quiet) q.rows.only = "ID";
     r = rows_check_format(&usage, q.rows.format);
-    if (!r) r = project_app(cli, true, &q.live.of.app);
+    auto_free char *app = NULL;
+    if (!r) r = project_app(cli, true, &app);
+    q.live.of.app = app;
     if (!r) r = usage_poll_run(cli, &q.live);
-    mem_free(q.live.of.app);
     return r;
 }

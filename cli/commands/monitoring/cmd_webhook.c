@@ -72,9 +72,9 @@ static const char *format_of_url(const char *url) {
 
 /* Without a filter, every container start would post to the channel. */
 static int set_payload_format_and_kinds(Orlop__StoredWebhook *w, const char *format) {
-    static char slack[] = "slack", discord[] = "discord";
-    static char problems[] = "problem.*", updates[] = "service.update";
-    static char *chat_kinds[] = {problems, updates};
+    static const char slack[] = "slack", discord[] = "discord";
+    static const char problems[] = "problem.*", updates[] = "service.update";
+    static const char *chat_kinds[] = {problems, updates};
     if (!format) format = format_of_url(w->url);
     if (str_eq(format, "standard")) return 0;
     if (!str_eq(format, slack) && !str_eq(format, discord))

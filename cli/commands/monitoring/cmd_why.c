@@ -23,7 +23,7 @@ static const struct usage usage = {
     .max = 1,
 };
 
-static int explain(struct client *c, char *app, char *subject, struct arena *a,
+static int explain(struct client *c, char *app, const char *subject, struct arena *a,
                    Orlop__WhyAnswer **ret) {
     Orlop__WhyRequest q = ORLOP__WHY_REQUEST__INIT;
     if (app) q.app = app;
@@ -65,7 +65,7 @@ int cmd_why(struct cli *cli, int argc, char **argv) {
                                {0}};
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
-    char *subject = args.operands[0];
+    const char *subject = args.operands[0];
     r = args_format(&usage, format, &json);
     if (r) return r;
     auto_free char *app = NULL;
@@ -82,7 +82,7 @@ int cmd_why(struct cli *cli, int argc, char **argv) {
         r = render_json(render_json_of(&answer->base));
     } else if (!r) {
         for (size_t i = 0; i < answer->n_lines; i++) {
-            str_make_printable(answer->lines[i], "");
+            render_printable(answer->lines[i]);
             puts(answer->lines[i]);
         }
     }

@@ -105,10 +105,9 @@ static int check_options(const struct creation *k, const char *name) {
 }
 
 /* Sets *RET to the value in L of one family, or "". Returns how many there are. */
-static size_t pick_by_family(const struct strv *l, bool v6, char **ret) {
-    static char none[] = "";
+static size_t pick_by_family(const struct strv *l, bool v6, const char **ret) {
     size_t n = 0;
-    *ret = none;
+    *ret = "";
     for (size_t i = 0; i < l->n; i++)
         if ((strchr(l->v[i], ':') != NULL) == v6 && n++ == 0) *ret = l->v[i];
     return n;
@@ -122,7 +121,7 @@ static int set_subnet(const struct creation *k, bool v6, Orlop__Network *n, stru
         pick_by_family(&k->ranges, v6, &c.ip_range) > 1)
         return cli_fail(EXIT_USAGE, "a network can have only one subnet of each address family");
     for (size_t i = 0; i < k->aux.n; i++) { /* NAME=ADDRESS; the name is not stored */
-        char *equals = strchr(k->aux.v[i], '='), *address = equals ? equals + 1 : k->aux.v[i];
+        const char *equals = strchr(k->aux.v[i], '='), *address = equals ? equals + 1 : k->aux.v[i];
         if ((strchr(address, ':') != NULL) == v6) c.aux_addresses[c.n_aux_addresses++] = address;
     }
     bool given = *c.subnet || *c.gateway || *c.ip_range || c.n_aux_addresses;
@@ -130,7 +129,7 @@ static int set_subnet(const struct creation *k, bool v6, Orlop__Network *n, stru
     return why ? cli_fail(EXIT_USAGE, "%s", why) : 0;
 }
 
-static int create(struct cli *cli, const struct creation *k, char *name, struct arena *a) {
+static int create(struct cli *cli, const struct creation *k, const char *name, struct arena *a) {
     Orlop__Network n = ORLOP__NETWORK__INIT;
     Orlop__Macvlan macvlan = ORLOP__MACVLAN__INIT;
     Orlop__Ipv6Config ipv6 = ORLOP__IPV6_CONFIG__INIT;
@@ -229,7 +228,7 @@ static int network_ls(struct cli *cli, int argc, char **argv) {
     return list_run(cli, &verb, argc, argv);
 }
 
-static int fetch_networks(struct client *c, char *name, struct arena *a,
+static int fetch_networks(struct client *c, const char *name, struct arena *a,
                           Orlop__NetworkListAnswer **ret) {
     Orlop__NetworkListRequest q = ORLOP__NETWORK_LIST_REQUEST__INIT;
     if (name) q.name = name;
@@ -239,7 +238,7 @@ static int fetch_networks(struct client *c, char *name, struct arena *a,
     return r;
 }
 
-static int inspect_one(void *ctx, struct client *c, char *name, struct arena *a) {
+static int inspect_one(void *ctx, struct client *c, const char *name, struct arena *a) {
     const char *const *format = ctx;
     Orlop__NetworkListAnswer *m;
     int r = fetch_networks(c, name, a, &m);
@@ -255,7 +254,7 @@ static int network_inspect(struct cli *cli, int argc, char **argv) {
 
 /* --- rm, prune ------------------------------------------------------------------------------- */
 
-static int try_remove(struct client *c, char *name, struct arena *a, struct err *err) {
+static int try_remove(struct client *c, const char *name, struct arena *a, struct err *err) {
     Orlop__NetworkRemoveRequest q = ORLOP__NETWORK_REMOVE_REQUEST__INIT;
     Orlop__RequestId id;
     client_request_id(c, &id);
@@ -267,7 +266,7 @@ static int try_remove(struct client *c, char *name, struct arena *a, struct err 
     return r;
 }
 
-static int remove_one(void *ctx, struct client *c, char *name, struct arena *a) {
+static int remove_one(void *ctx, struct client *c, const char *name, struct arena *a) {
     const bool *force = ctx;
     struct err err = {0};
     int r = try_remove(c, name, a, &err);

@@ -57,8 +57,8 @@ static const struct field route_fields[] = {
 static void print_proxy_states(FILE *out, const Orlop__RouteListAnswer *m, bool all) {
     for (size_t i = 0; i < m->n_proxies; i++) {
         const Orlop__ProxyInfo *p = m->proxies[i];
-        str_make_printable(p->node, "");
-        str_make_printable(p->trouble, "");
+        render_printable(p->node);
+        render_printable(p->trouble);
         if (all || *p->trouble)
             fprintf(out, "the proxy on node %s: %s\n", p->node,
                     *p->trouble ? p->trouble : "serving");
@@ -115,7 +115,7 @@ static size_t length_unless_none(const struct strv *list) {
     return list->n == 1 && str_eq(list->v[0], "none") ? 0 : list->n;
 }
 
-static void replace_list_if_given(const struct strv *list, char ***to, size_t *n) {
+static void replace_list_if_given(const struct strv *list, const char ***to, size_t *n) {
     if (!list->n) return;
     *to = list->v;
     *n = length_unless_none(list);
@@ -154,17 +154,17 @@ static int apply_routing_options(const struct routing_wish *w, struct arena *a,
     return !r && w->root ? read_acme_root_ca(w->root, a, to) : r;
 }
 
-static void print_ranges(const char *label, char **ranges, size_t n) {
+static void print_ranges(const char *label, const char **ranges, size_t n) {
     for (size_t i = 0; i < n; i++) {
-        str_make_printable(ranges[i], "");
+        str_make_printable(str_writable(ranges[i]), "");
         printf("%s %s%s", i ? "" : label, ranges[i], i + 1 < n ? "" : "\n");
     }
 }
 
 static void print_routing_settings(const Orlop__RouteListAnswer *m) {
     Orlop__Routing *r = m->routing;
-    str_make_printable(r->acme_server, "");
-    str_make_printable(r->acme_email, "");
+    render_printable(r->acme_server);
+    render_printable(r->acme_email);
     if (!r->n_nodes) puts("no node serves routes");
     print_proxy_states(stdout, m, true);
     printf("ports: %u for HTTP, %u for HTTPS\n", r->http_port, r->https_port);
@@ -186,7 +186,7 @@ static void warn_of_dropped_settings(const struct routing_wish *w, const Orlop__
         bool stays = false;
         for (size_t k = 0; k < is->n_nodes; k++) stays |= str_eq(is->nodes[k], was->nodes[i]);
         if (stays) continue;
-        str_make_printable(was->nodes[i], "");
+        render_printable(was->nodes[i]);
         fprintf(stderr, "orlop: %s no longer serves routes: --node replaces the list\n",
                 was->nodes[i]);
     }

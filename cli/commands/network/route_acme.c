@@ -41,7 +41,8 @@ static int read_dns_credentials(const char *file, struct arena *a, ProtobufCBina
     struct err err = {0};
     if (!lines.rest) return EXIT_FAILED;
     size_t size = strlen(lines.rest) + 2, len = 0;
-    char *out = need(arena_alloc(a, size)), *name, *value;
+    char *out = need(arena_alloc(a, size));
+    const char *name, *value;
     while (credentials_file_next(&lines, &name, &value, &err) > 0)
         len += (size_t) snprintf(out + len, size - len, "%s=%s\n", name, value);
     if (err.code) return cli_fail(EXIT_FAILED, "%s:%u: %s", file, lines.line, err.text);
@@ -100,15 +101,15 @@ int route_acme_apply(const struct route_acme_options *o, const Orlop__Routing *o
 void route_acme_print(const Orlop__Routing *r) {
     Orlop__AcmeDns *dns = r->acme_dns;
     if (*r->acme_eab_id) {
-        str_make_printable(r->acme_eab_id, "");
+        str_make_printable(str_writable(r->acme_eab_id), "");
         printf("external account: %s\n", r->acme_eab_id);
     }
     if (!dns) return;
-    str_make_printable(dns->provider, "");
-    str_make_printable(dns->resolver, "");
+    str_make_printable(str_writable(dns->provider), "");
+    str_make_printable(str_writable(dns->resolver), "");
     printf("DNS challenge: %s, for wildcards", dns->provider);
     for (size_t i = 0; i < dns->n_domains; i++) {
-        str_make_printable(dns->domains[i], "");
+        str_make_printable(str_writable(dns->domains[i]), "");
         printf(", %s", dns->domains[i]);
     }
     printf("%s%s\n", *dns->resolver ? "; resolver: " : "", dns->resolver);

@@ -28,7 +28,7 @@ static const struct usage route_stats_usage = {
     .summary = "Show the requests, status classes and latency of each route and revision since\n"
                "the route nodes' agents started. Without a Compose file or -p, show all apps."};
 
-static int report_unresponsive_nodes(char *const *nodes, size_t n) {
+static int report_unresponsive_nodes(const char *const *nodes, size_t n) {
     fflush(stdout);
     for (size_t i = 0; i < n; i++)
         render_message("orlop: route node %s did not respond; its requests are missing", nodes[i]);

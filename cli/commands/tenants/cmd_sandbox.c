@@ -50,7 +50,7 @@ static const struct usage rm_usage = {.line = "sandbox rm ID...",
                                       .max = -1};
 
 /* RET may be NULL. */
-static int sandbox_call(struct client *c, uint32_t method, Orlop__SandboxRequest q, char *id,
+static int sandbox_call(struct client *c, uint32_t method, Orlop__SandboxRequest q, const char *id,
                         struct arena *a, const Orlop__SandboxInfo **ret) {
     void *response = NULL;
     q.id = id;
@@ -71,7 +71,6 @@ static int create_and_print(struct cli *cli, Orlop__SandboxCreateRequest *q, str
 }
 
 static int sandbox_create(struct cli *cli, int argc, char **argv) {
-    static char base[] = "base";
     Orlop__SandboxCreateRequest q = ORLOP__SANDBOX_CREATE_REQUEST__INIT;
     Orlop__SandboxSettings settings = ORLOP__SANDBOX_SETTINGS__INIT;
     auto_strv struct strv env = {0}, metadata = {0};
@@ -97,7 +96,7 @@ static int sandbox_create(struct cli *cli, int argc, char **argv) {
     settings.n_metadata = metadata.n;
     settings.pause_on_timeout = pause;
     q.settings = &settings;
-    q.template_ = args.n ? args.operands[0] : base;
+    q.template_ = args.n ? args.operands[0] : "base";
     q.timeout_ms = (uint64_t) timeout_s * 1000;
     return create_and_print(cli, &q, &a);
 }
@@ -132,7 +131,7 @@ static int sandbox_env(struct cli *cli, int argc, char **argv) {
 
 /* Runs COMMAND like `orlop exec`, with the environment and directory that the SDK's commands get. USER may be "". */
 static int sandbox_exec(struct cli *cli, const Orlop__SandboxInfo *m, const char *user, bool no_tty,
-                        char *const *command) {
+                        const char *const *command) {
     const char *const words[] = {"exec",
                                  no_tty ? "--no-tty" : "--interactive",
                                  "--project-name",
@@ -143,10 +142,10 @@ static int sandbox_exec(struct cli *cli, const Orlop__SandboxInfo *m, const char
     auto_strv struct strv argv = {0};
     for (size_t i = 0; i < array_len(words); i++) ensure(strv_add(&argv, words[i]) == 0);
     for (; *command; command++) ensure(strv_add(&argv, *command) == 0);
-    return cmd_exec(cli, (int) argv.n, argv.v);
+    return cmd_exec(cli, (int) argv.n, str_argv(argv.v));
 }
 
-static int get_running_sandbox_or_fail(struct cli *cli, char *id, struct arena *a,
+static int get_running_sandbox_or_fail(struct cli *cli, const char *id, struct arena *a,
                                        const Orlop__SandboxInfo **ret) {
     Orlop__SandboxRequest q = ORLOP__SANDBOX_REQUEST__INIT;
     auto_client struct client *c = NULL;
@@ -172,7 +171,7 @@ static int sandbox_exec_command(struct cli *cli, int argc, char **argv) {
         {0}};
     int r = args_parse(cli, &exec_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
-    char **command = args.operands + 1 + (args.n > 2 && str_eq(args.operands[1], "--"));
+    const char **command = args.operands + 1 + (args.n > 2 && str_eq(args.operands[1], "--"));
     r = get_running_sandbox_or_fail(cli, args.operands[0], &a, &m);
     if (r) return r;
     r = sandbox_exec(cli, m, user, no_tty, command);
@@ -188,7 +187,8 @@ struct sandbox_action {
     bool without_memory;
 };
 
-static int pause_resume_or_remove_sandbox(void *ctx, struct client *c, char *id, struct arena *a) {
+static int pause_resume_or_remove_sandbox(void *ctx, struct client *c, const char *id,
+                                          struct arena *a) {
     const struct sandbox_action *action = ctx;
     const bool removes = action->method == ORLOP__SANDBOX_METHOD__SANDBOX_REMOVE;
     Orlop__SandboxRequest q = ORLOP__SANDBOX_REQUEST__INIT;

@@ -76,10 +76,9 @@ struct tenant_options {
 
 /* Omits the request and connection limits, which have a default for every tenant. */
 static void set_untrusted_defaults(Orlop__Tenant *t) {
-    static char isolation[] = "microvm", egress[] = "public";
     t->untrusted = true;
-    t->isolation = isolation;
-    t->egress = egress;
+    t->isolation = "microvm";
+    t->egress = "public";
     t->cpu_millis = 2000;
     t->memory_bytes = UINT64_C(2) << 30;
     t->disk_bytes = UINT64_C(20) << 30;
@@ -167,15 +166,14 @@ static int apply_options(const struct usage *u, const struct tenant_options *w, 
                   {"requests", w->requests, &t->requests},
                   {"connections", w->connections, &t->connections}};
     if (w->untrusted) set_untrusted_defaults(t);
-    if (w->egress_rules.n) t->egress = (char *) (uintptr_t) w->egress;
-    if (w->isolation)
-        t->isolation = (char *) (uintptr_t) (str_eq(w->isolation, "any") ? "" : w->isolation);
+    if (w->egress_rules.n) t->egress = w->egress;
+    if (w->isolation) t->isolation = (str_eq(w->isolation, "any") ? "" : w->isolation);
     if (w->userns && !*w->userns) return args_error(u, "--userns must be auto or host");
-    if (w->userns) t->userns = (char *) (uintptr_t) w->userns;
+    if (w->userns) t->userns = w->userns;
     if (w->app && !*w->app) return args_error(u, "--app needs a name or '*'");
-    if (w->app) t->app = (char *) (uintptr_t) (str_eq(w->app, "*") ? "" : w->app);
+    if (w->app) t->app = (str_eq(w->app, "*") ? "" : w->app);
     if (w->cpuset && !*w->cpuset) return args_error(u, "--cpuset needs a list (0-2,5) or 'all'");
-    if (w->cpuset) t->cpuset = (char *) (uintptr_t) (str_eq(w->cpuset, "all") ? "" : w->cpuset);
+    if (w->cpuset) t->cpuset = (str_eq(w->cpuset, "all") ? "" : w->cpuset);
     if (w->hosts.n) {
         t->hosts = w->hosts.v;
         t->n_hosts = w->hosts.n == 1 && str_eq(w->hosts.v[0], "none") ? 0 : w->hosts.n;
@@ -190,7 +188,8 @@ static int apply_options(const struct usage *u, const struct tenant_options *w, 
     return apply_sandbox_options(u, w, t);
 }
 
-static int find_tenant(struct client *c, char *name, struct arena *a, Orlop__TenantInfo **ret) {
+static int find_tenant(struct client *c, const char *name, struct arena *a,
+                       Orlop__TenantInfo **ret) {
     Orlop__TenantListRequest q = ORLOP__TENANT_LIST_REQUEST__INIT;
     const Orlop__TenantListAnswer *m;
     /* An empty name would list all tenants. */
@@ -203,7 +202,7 @@ static int find_tenant(struct client *c, char *name, struct arena *a, Orlop__Ten
 }
 
 /* Queried after the update, so that no concurrently deployed app is missed. */
-static int warn_shared_kernel(struct client *c, char *name, struct arena *a) {
+static int warn_shared_kernel(struct client *c, const char *name, struct arena *a) {
     Orlop__TenantInfo *m = NULL;
     int r = find_tenant(c, name, a, &m);
     for (size_t i = 0; m && i < m->n_apps_on_shared_kernel; i++)
@@ -223,13 +222,12 @@ static int print_update_warnings(struct client *c, const struct tenant_options *
 }
 
 static int create_or_update_tenant(struct cli *cli, const struct usage *u,
-                                   const struct tenant_options *w, char *name, bool create) {
+                                   const struct tenant_options *w, const char *name, bool create) {
     Orlop__Tenant fresh = ORLOP__TENANT__INIT;
     Orlop__TenantSetRequest q = ORLOP__TENANT_SET_REQUEST__INIT;
     Orlop__TenantInfo *old = NULL;
     auto_client struct client *c = NULL;
     struct tenant_support offers = {0};
-    static char microvm[] = "microvm";
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     fresh.name = name;
     q.wanted = &fresh;
@@ -240,7 +238,7 @@ static int create_or_update_tenant(struct cli *cli, const struct usage *u,
     if (old) q.wanted = old->wanted;
     if (!r && !create) r = apply_options(u, w, q.wanted);
     if (!r && (create || w->disk || w->cpuset)) tenant_support_query_nodes(c, q.wanted, &offers);
-    if (create && !w->isolation && offers.microvms) fresh.isolation = microvm;
+    if (create && !w->isolation && offers.microvms) fresh.isolation = "microvm";
     if (!r) r = client_write(c, ORLOP__METHOD__TENANT_SET, &q);
     if (!r) puts(name);
     if (!r && create) tenant_support_print_isolation(&offers, &fresh, w->isolation != NULL);
@@ -324,7 +322,7 @@ static int tenant_update(struct cli *cli, int argc, char **argv) {
 
 /* --- lock, unlock ---------------------------------------------------------------------------- */
 
-static int lock_or_unlock_tenant(void *ctx, struct client *c, char *name, struct arena *a) {
+static int lock_or_unlock_tenant(void *ctx, struct client *c, const char *name, struct arena *a) {
     Orlop__TenantSetRequest q = ORLOP__TENANT_SET_REQUEST__INIT;
     Orlop__TenantInfo *old = NULL;
     int r = find_tenant(c, name, a, &old);
@@ -446,7 +444,7 @@ static int tenant_ls(struct cli *cli, int argc, char **argv) {
     return list_run(cli, &verb, argc, argv);
 }
 
-static int inspect_one(void *format, struct client *c, char *name, struct arena *a) {
+static int inspect_one(void *format, struct client *c, const char *name, struct arena *a) {
     Orlop__TenantInfo *m;
     int r = find_tenant(c, name, a, &m);
     return r ? r
@@ -458,7 +456,7 @@ static int tenant_inspect(struct cli *cli, int argc, char **argv) {
     return inspect_run(cli, &inspect_usage, inspect_one, argc, argv);
 }
 
-static int remove_tenant(void *, struct client *c, char *name, struct arena *a) {
+static int remove_tenant(void *, struct client *c, const char *name, struct arena *a) {
     Orlop__TenantRemoveRequest q = ORLOP__TENANT_REMOVE_REQUEST__INIT;
     Orlop__RequestId id;
     struct err err = {0};

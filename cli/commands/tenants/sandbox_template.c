@@ -62,7 +62,7 @@ static int resolve_image_digest(struct cli *cli, struct client *c, Orlop__Sandbo
 }
 
 /* Keeps the last lines in LOG. */
-static int await_build(struct client *c, char *id, struct strv *log) {
+static int await_build(struct client *c, const char *id, struct strv *log) {
     Orlop__SandboxBuildStatusRequest q = ORLOP__SANDBOX_BUILD_STATUS_REQUEST__INIT;
     for (q.id = id;;) {
         SCOPED_ARENA(a, CLIENT_ARENA_MAX);
@@ -82,7 +82,7 @@ static int await_build(struct client *c, char *id, struct strv *log) {
     }
 }
 
-static int remove_template(struct client *c, char *name, struct arena *a) {
+static int remove_template(struct client *c, const char *name, struct arena *a) {
     Orlop__SandboxTemplateRequest q = ORLOP__SANDBOX_TEMPLATE_REQUEST__INIT;
     Orlop__Empty *nothing;
     q.name = name;
@@ -91,7 +91,6 @@ static int remove_template(struct client *c, char *name, struct arena *a) {
 
 static int build_warm_template(struct client *c, Orlop__SandboxTemplateRequest *q,
                                const struct template_options *o, struct arena *a) {
-    static char none[] = "";
     Orlop__SandboxBuildRequest build = ORLOP__SANDBOX_BUILD_REQUEST__INIT;
     Orlop__SandboxTemplateRequest removal = ORLOP__SANDBOX_TEMPLATE_REQUEST__INIT;
     auto_strv struct strv log = {0};
@@ -102,7 +101,7 @@ static int build_warm_template(struct client *c, Orlop__SandboxTemplateRequest *
     build.start = q->start;
     build.ready = o->ready;
     build.ready_timeout_ms = (uint64_t) o->timeout_s * 1000;
-    q->image = q->image_digest = q->start = none;
+    q->image = q->image_digest = q->start = "";
     q->for_build = true;
     int r = client_call_write(c, ORLOP__SANDBOX_METHOD__SANDBOX_TEMPLATE_CREATE, q, a, &made);
     if (r) return r;
@@ -116,7 +115,7 @@ static int build_warm_template(struct client *c, Orlop__SandboxTemplateRequest *
     return r;
 }
 
-static int create_template(struct cli *cli, Orlop__SandboxTemplateRequest *q, char *name,
+static int create_template(struct cli *cli, Orlop__SandboxTemplateRequest *q, const char *name,
                            const struct template_options *o) {
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
@@ -228,7 +227,7 @@ static int template_ls(struct cli *cli, int argc, char **argv) {
     return list_run(cli, &list, argc, argv);
 }
 
-static int remove_and_print(void *, struct client *c, char *name, struct arena *a) {
+static int remove_and_print(void *, struct client *c, const char *name, struct arena *a) {
     int r = remove_template(c, name, a);
     if (!r) puts(name);
     return r;

@@ -52,16 +52,16 @@ static int make_file_system(const char *directory, uint32_t owner, struct err *e
     auto_free char *path = need(mem_printf("%s/%s", directory, open_name));
     auto_free char *extended =
         need(mem_printf("-Enodiscard,lazy_itable_init=1,root_owner=%u:%u", owner, owner));
-    char *argv[] = {(char[]){"mke2fs"},
-                    (char[]){"-qF"},
-                    (char[]){"-text4"},
-                    (char[]){"-m0"},
-                    (char[]){"-b4096"},
-                    (char[]){"-i8192"},
-                    (char[]){"-O^has_journal,^resize_inode"},
-                    extended,
-                    path,
-                    NULL};
+    const char *argv[] = {(char[]){"mke2fs"},
+                          (char[]){"-qF"},
+                          (char[]){"-text4"},
+                          (char[]){"-m0"},
+                          (char[]){"-b4096"},
+                          (char[]){"-i8192"},
+                          (char[]){"-O^has_journal,^resize_inode"},
+                          extended,
+                          path,
+                          NULL};
     const int r = program_run("/sbin/mke2fs", argv, "", MKFS_TIMEOUT_MS, output, sizeof output);
     if (r == -ENOENT) return err_say(err, r, "mke2fs is missing on this node: install e2fsprogs");
     if (r < 0) return err_set(err, r, "cannot run mke2fs");
@@ -93,7 +93,8 @@ static int open_or_create_file(struct app_disk *d, const char *directory, uint64
 static int open_loop_control(void) {
     static const char path[] = "/dev/loop-control";
     if (access(path, F_OK) < 0) {
-        char *const argv[] = {(char[]){"/sbin/modprobe"}, (char[]){"-b"}, (char[]){"loop"}, NULL};
+        const char *const argv[] = {(char[]){"/sbin/modprobe"}, (char[]){"-b"}, (char[]){"loop"},
+                                    NULL};
         char output[ERR_TEXT_MAX];
         /* open() reports the result. */
         (void) program_run(argv[0], argv, "", MODPROBE_TIMEOUT_MS, output, sizeof output);

@@ -170,7 +170,7 @@ static int open_build_dir(struct build *b, struct err *err) {
 /* "buildah version 1.28.2 (...)" -> 128; 0: unknown. */
 static unsigned read_buildah_version(struct build *b) {
     unsigned major, minor;
-    char *argv[] = {(char[]){"buildah"}, (char[]){"--version"}, NULL};
+    const char *argv[] = {(char[]){"buildah"}, (char[]){"--version"}, NULL};
     if (program_run(b->program, argv, "", VERSION_MS, b->version, sizeof b->version) != 0) return 0;
     return sscanf(b->version, "buildah version %u.%u", &major, &minor) == 2 ? major * 100 + minor
                                                                             : 0;
@@ -356,7 +356,7 @@ static int full_names(const struct build *b, struct strv *ret) {
     return 0;
 }
 
-static int import_result(struct build *b, char *layout, char *name) {
+static int import_result(struct build *b, char *layout, const char *name) {
     if (!b->client) return b->peer->import_image(b->peer->ctx, layout, b->ret_digest);
     return image_import_built_result(b->client, layout, name, b->ret_digest, b->ret_no_space);
 }
@@ -385,7 +385,7 @@ static int export_result(struct build *b, const json_t *image, const struct strv
     if (build_result_finish(&b->base, b->images, out, image, names, &err) < 0)
         return cli_fail(EXIT_FAILED, "%s: %s", b->what->image, err.text);
     /* The audit log records the request's name, which replaces those in the archive. */
-    char *name = names->n == 1 ? names->v[0] : NULL;
+    const char *name = names->n == 1 ? names->v[0] : NULL;
     return import_result(b, out, name);
 }
 
@@ -440,7 +440,7 @@ static int drop_cache_if_layers_lost(struct build *b, struct err *err) {
 
 static int add_context_images(struct build *b) {
     static const char image[] = "=docker-image://";
-    char **contexts = b->what->contexts;
+    const char **contexts = b->what->contexts;
     int r = 0;
     for (size_t i = 0; !r && contexts && contexts[i]; i++) {
         const char *name = strstr(contexts[i], image);

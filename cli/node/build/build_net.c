@@ -93,7 +93,7 @@ static int drop_root(void) {
 }
 
 /* Drops root in a short-lived child. Returns 0 or an exit code. */
-static int spawn_without_root(const char *path, char **argv, const struct program_fd *fds,
+static int spawn_without_root(const char *path, const char **argv, const struct program_fd *fds,
                               size_t n) {
     pid_t pid = fork();
     if (pid < 0) return cli_fail(EXIT_FAILED, "cannot fork: %s", err_text(errno));
@@ -110,15 +110,15 @@ static int start_slirp(const char *path, int gate) {
     if (pipe2(ends, O_CLOEXEC) < 0) return cli_fail(EXIT_FAILED, "pipe: %s", err_text(errno));
     auto_fd int from = ends[0], to = ends[1];
     auto_fd int null = open("/dev/null", O_RDWR | O_CLOEXEC);
-    char *argv[] = {(char[]){"slirp4netns"},
-                    (char[]){"--configure"},
-                    (char[]){"--mtu=" MTU},
-                    (char[]){"--disable-host-loopback"},
-                    (char[]){"--ready-fd=3"},
-                    (char[]){"--netns-type=path"},
-                    (char[]){"/proc/self/fd/4"},
-                    (char[]){"tap0"},
-                    NULL};
+    const char *argv[] = {(char[]){"slirp4netns"},
+                          (char[]){"--configure"},
+                          (char[]){"--mtu=" MTU},
+                          (char[]){"--disable-host-loopback"},
+                          (char[]){"--ready-fd=3"},
+                          (char[]){"--netns-type=path"},
+                          (char[]){"/proc/self/fd/4"},
+                          (char[]){"tap0"},
+                          NULL};
     const struct program_fd fds[] = {
         {null, STDIN_FILENO}, {null, STDOUT_FILENO}, {null, STDERR_FILENO}, {to, 3}, {gate, 4}};
     int r = spawn_without_root(path, argv, fds, array_len(fds));

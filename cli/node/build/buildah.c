@@ -25,7 +25,7 @@ static void add_option(struct strv *l, const char *option, const char *fmt, ...)
     ensure(strv_take(l, text) == 0);
 }
 
-static void add_option_per_value(struct strv *l, const char *option, char *const *values) {
+static void add_option_per_value(struct strv *l, const char *option, const char *const *values) {
     for (size_t i = 0; values && values[i]; i++) {
         add_arg(l, option);
         add_arg(l, values[i]);

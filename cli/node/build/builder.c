@@ -15,7 +15,7 @@ enum { REQUEST_MAX = 8 << 20 };
 
 static int fetch_image(void *agent, const char *name, struct arena *a,
                        const Orlop__ImageInfo **ret) {
-    char *digest = NULL;
+    const char *digest = NULL;
     const int r = builder_images_resolve(name, a, &digest);
     return r ? r : builder_images_fetch(agent, name, digest, a, ret);
 }

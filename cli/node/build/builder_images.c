@@ -19,10 +19,10 @@ int builder_images_connect(const struct paths *p, struct client **ret) {
                                                              : 0;
 }
 
-int builder_images_resolve(const char *name, struct arena *a, char **ret) {
+int builder_images_resolve(const char *name, struct arena *a, const char **ret) {
     Orlop__BuildBase base = ORLOP__BUILD_BASE__INIT;
     Orlop__BuildFrame request = ORLOP__BUILD_FRAME__INIT;
-    base.name = (char *) (uintptr_t) name;
+    base.name = name;
     request.what_case = ORLOP__BUILD_FRAME__WHAT_BASE_IMAGE;
     request.base_image = &base;
     const Orlop__BuildFrame *f =
@@ -35,7 +35,7 @@ int builder_images_resolve(const char *name, struct arena *a, char **ret) {
     return 0;
 }
 
-static int wait_for_image_on_node(struct client *agent, const char *name, char *digest,
+static int wait_for_image_on_node(struct client *agent, const char *name, const char *digest,
                                   struct arena *a, const Orlop__ImageInfo **ret, struct err *err) {
     Orlop__ImageRef local = ORLOP__IMAGE_REF__INIT, wanted = ORLOP__IMAGE_REF__INIT;
     auto_free char *pinned = need(mem_printf("%.*s@%s", (int) strcspn(name, "@"), name, digest));
@@ -51,8 +51,8 @@ static int wait_for_image_on_node(struct client *agent, const char *name, char *
     }
 }
 
-int builder_images_fetch(struct client *agent, const char *name, char *digest, struct arena *a,
-                         const Orlop__ImageInfo **ret) {
+int builder_images_fetch(struct client *agent, const char *name, const char *digest,
+                         struct arena *a, const Orlop__ImageInfo **ret) {
     struct err err = {0};
     if (wait_for_image_on_node(agent, name, digest, a, ret, &err) == 0) return 0;
     return cli_fail(EXIT_FAILED, "cannot bring the base image %s to the build's node: %s", name,

@@ -10,8 +10,8 @@
 /* Connects to RUN/build.sock. */
 must_use int builder_images_connect(const struct paths *p, struct client **ret);
 /* *RET, in A, is a valid digest. */
-must_use int builder_images_resolve(const char *name, struct arena *a, char **ret);
-must_use int builder_images_fetch(struct client *agent, const char *name, char *digest,
+must_use int builder_images_resolve(const char *name, struct arena *a, const char **ret);
+must_use int builder_images_fetch(struct client *agent, const char *name, const char *digest,
                                   struct arena *a, const Orlop__ImageInfo **ret);
 
 #endif

@@ -68,7 +68,7 @@ static int lock_mirrors(struct builder_job *b, const struct paths *p, struct err
 
 /* ---- the specification ---- */
 
-static bool are_key_value_pairs(char *const *v, size_t n) {
+static bool are_key_value_pairs(const char *const *v, size_t n) {
     for (size_t i = 0; i < n; i++)
         if (!strchr(v[i], '=')) return false;
     return true;
@@ -90,7 +90,7 @@ static char *bytes_to_string(struct builder_job *b, ProtobufCBinaryData d) {
 static void convert_spec(struct builder_job *b) {
     const Orlop__BuildSpec *s = b->spec;
     struct arena *a = &b->arena;
-    char **contexts = need(arena_alloc(a, (s->n_contexts + s->n_trees) * sizeof *contexts));
+    const char **contexts = need(arena_alloc(a, (s->n_contexts + s->n_trees) * sizeof *contexts));
     for (size_t i = 0; i < s->n_contexts; i++) contexts[i] = s->contexts[i];
     for (size_t i = 1; i < s->n_trees; i++)
         contexts[s->n_contexts + i - 1] =

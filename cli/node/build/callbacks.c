@@ -61,7 +61,7 @@ static const char *resolve_context(struct build *b, const char *path) {
 
 /* Creates views of the context and of local `additional_contexts`, each with its .dockerignore. */
 int build__prepare_context_views(struct build *b, const char *dockerfile, struct err *err) {
-    char **contexts = b->what->contexts;
+    const char **contexts = b->what->contexts;
     b->context = resolve_context(b, b->what->context);
     /* A remote client has filtered the context already. */
     int r = b->peer ? 0 : ignore_read(b->context, dockerfile, &b->ignored, err);
@@ -163,7 +163,7 @@ static int digest_of_mount_source(void *ctx, const char *from, const char *text,
     struct build *b = ctx;
     auto_free char *path = ignore_normalize_path(source);
     if (!*from) return digest_of_view(b, DOCKERFILE_CONTEXT, path, ret, err);
-    for (char **c = b->what->contexts; c && *c; c++) {
+    for (const char **c = b->what->contexts; c && *c; c++) {
         const char *value = strchr(*c, '=') + 1;
         if (strlen(from) != (size_t) (value - 1 - *c) || strncmp(*c, from, strlen(from)) != 0)
             continue;

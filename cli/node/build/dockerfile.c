@@ -302,7 +302,7 @@ static int finish_target_image_config(struct reader *r, struct err *err) {
         str_empty(r->asks->target) ? &r->states[r->stages.n - 1] : find_stage(r, r->asks->target);
     if (!s) return err_say(err, -EINVAL, "target stage '%.80s' not found", r->asks->target);
     ensure(json_object_set_new(s->config, "Env", dockerfile__json_strings(&s->env.all)) == 0);
-    for (char *const *label = r->asks->labels; label && *label; label++) {
+    for (const char *const *label = r->asks->labels; label && *label; label++) {
         size_t n = strcspn(*label, "=");
         auto_free char *name = need(mem_strndup(*label, n));
         dockerfile__set_config_map_entry(s->config, "Labels", name,

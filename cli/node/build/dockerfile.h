@@ -52,15 +52,15 @@ struct dockerfile_part {
 };
 
 struct dockerfile_ops {
-    const char *name;         /* of the file, for messages */
-    const char *target;       /* NULL or "": the last stage */
-    unsigned buildah;         /* its version: 128 for 1.28 */
-    bool host_network;        /* steps use the host network */
-    char *const *arguments;   /* "NAME=VALUE" of --build-arg; NULL: none */
-    const char *architecture; /* host and target, e.g. "amd64"; may be NULL */
-    char *const *contexts;    /* "NAME=VALUE": additional ones; NULL: none */
-    bool *open_source;        /* set if an image can influence an ADD source; may be NULL */
-    char *const *labels;      /* "NAME=VALUE" of --label; NULL: none */
+    const char *name;             /* of the file, for messages */
+    const char *target;           /* NULL or "": the last stage */
+    unsigned buildah;             /* its version: 128 for 1.28 */
+    bool host_network;            /* steps use the host network */
+    const char *const *arguments; /* "NAME=VALUE" of --build-arg; NULL: none */
+    const char *architecture;     /* host and target, e.g. "amd64"; may be NULL */
+    const char *const *contexts;  /* "NAME=VALUE": additional ones; NULL: none */
+    bool *open_source;            /* set if an image can influence an ADD source; may be NULL */
+    const char *const *labels;    /* "NAME=VALUE" of --label; NULL: none */
     struct strv
         *optional; /* receives the steps to skip if their patterns match nothing; may be NULL */
     /* Receives two strings for each source of COPY and ADD: its context, stage or image, and its pattern; may be NULL. */
@@ -104,6 +104,6 @@ void dockerfile_fini(struct dockerfile *d);
 bool dockerfile_is_safe_trigger(const char *trigger);
 
 /* Adds the proxy settings among ARGUMENTS to RET, in upper and lower case. They apply without an ARG. */
-void dockerfile_proxy_variables(char *const *arguments, struct strv *ret);
+void dockerfile_proxy_variables(const char *const *arguments, struct strv *ret);
 
 #endif

@@ -500,12 +500,13 @@ static int translate_listed_sources(struct reader *r, const struct copy *c, stru
 #define STAGED_FILES "files"
 
 /* Writes the extra stage STAGE, which has SOURCE or the heredoc D at PATH. */
-static int put_extra_stage(struct reader *r, const struct copy *c, const char *stage, char *source,
-                           const struct heredoc *d, char *path, struct err *err) {
+static int put_extra_stage(struct reader *r, const struct copy *c, const char *stage,
+                           const char *source, const struct heredoc *d, char *path,
+                           struct err *err) {
     const size_t start = r->out->text.len;
     auto_free char *cleaned = ignore_normalize_path(path);
     struct copy inner = *c; /* borrows from C */
-    inner.words = (struct strv){.v = (char *[]){source, path}, .n = 2};
+    inner.words = (struct strv){.v = (const char *[]){source, path}, .n = 2};
     inner.options = (struct buf){0};
     inner.owner = inner.mode = false;
     dockerfile__put(r, "FROM scratch AS %s\n", stage);
@@ -520,7 +521,7 @@ static int put_extra_stage(struct reader *r, const struct copy *c, const char *s
 }
 
 /* Unless the target is known to be a directory, the source keeps its name, and may turn out to be a file. */
-static int copy_via_extra_stage(struct reader *r, const struct copy *c, char *source,
+static int copy_via_extra_stage(struct reader *r, const struct copy *c, const char *source,
                                 const struct heredoc *d, struct err *err) {
     const bool url = c->add && is_url(source),
                into_directory = c->parents || targets_directory(r, c);
@@ -567,8 +568,8 @@ static void create_workdir_before_copy(struct reader *r, struct copy *c) {
     const bool plain = !c->add && !c->from && !c->options.len && !c->symbolic_mode &&
                        !c->in->n_docs && str_empty(user);
     if (r->pending_workdir && plain && (str_eq(target_of(c), ".") || str_eq(target_of(c), "./"))) {
-        char **target = &c->words.v[c->words.n - 1];
-        mem_free(*target);
+        const char **target = &c->words.v[c->words.n - 1];
+        mem_free(str_writable(*target));
         *target = need(mem_strdup("./")); /* Buildah would treat a missing "." as a file */
     } else {
         dockerfile__create_workdir(r);

@@ -133,7 +133,7 @@ int dockerfile__load_source_image(const struct reader *r, const char *name) {
 }
 
 const char *dockerfile__additional_context(const struct reader *r, const char *name) {
-    char *const *c = r->asks->contexts;
+    const char *const *c = r->asks->contexts;
     size_t n = strlen(name);
     for (; c && *c; c++)
         if (strncmp(*c, name, n) == 0 && (*c)[n] == '=') return *c + n + 1;

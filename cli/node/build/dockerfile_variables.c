@@ -109,7 +109,7 @@ int dockerfile__env(struct reader *r, const struct instruction *in, struct err *
     return e;
 }
 
-static const char *find_assignment(char *const *list, const char *name) {
+static const char *find_assignment(const char *const *list, const char *name) {
     const char *value = NULL;
     size_t n = strlen(name);
     for (; list && *list; list++)
@@ -167,7 +167,7 @@ void dockerfile__set_platform_args(struct reader *r) {
     }
 }
 
-void dockerfile_proxy_variables(char *const *arguments, struct strv *ret) {
+void dockerfile_proxy_variables(const char *const *arguments, struct strv *ret) {
     static const char *const names[][2] = {{"HTTP_PROXY", "http_proxy"},
                                            {"HTTPS_PROXY", "https_proxy"},
                                            {"FTP_PROXY", "ftp_proxy"},

@@ -112,7 +112,7 @@ static void allow_mounts_conf_sources(struct buf *list, const char *file) {
 static bool uses_git_source(const struct build *b) {
     auto_free char *text = NULL;
     if (b->open_source) return false; /* all Git protocols are disabled */
-    for (char **c = b->what->contexts; c && *c; c++) {
+    for (const char **c = b->what->contexts; c && *c; c++) {
         const char *value = strchr(*c, '=') + 1;
         if (*value != '/' && !str_starts(value, "docker-image://") && strstr(value, "git"))
             return true;
@@ -136,7 +136,7 @@ static void allow_git_credentials(struct buf *list) {
 static void allow_secret_and_ssh_files(const struct compose_build *w, struct buf *list) {
     for (size_t i = 0; i < w->n_secrets; i++)
         sandbox_root_add(list, SANDBOX_ROOT_FILE, w->secrets[i].file);
-    for (char **ssh = w->ssh; ssh && *ssh; ssh++) {
+    for (const char **ssh = w->ssh; ssh && *ssh; ssh++) {
         const char *paths = strchr(*ssh, '=') + 1;
         allow_prefixed_paths(list, SANDBOX_ROOT_FILE, "", paths, ",");
         if (!*paths) sandbox_root_add(list, SANDBOX_ROOT_FILE, getenv("SSH_AUTH_SOCK"));

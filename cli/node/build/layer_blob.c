@@ -62,7 +62,8 @@ static bool stream_has_digest(int fd, const char *diff, uint64_t most) {
 }
 
 static bool decompresses_to_digest(const char *packing, int blob, const char *diff, uint64_t most) {
-    char path[PROGRAM_PATH_MAX], *argv[] = {path, (char[]){"-dc"}, NULL};
+    char path[PROGRAM_PATH_MAX];
+    const char *argv[] = {path, "-dc", NULL};
     int ends[2];
     pid_t pid;
     if (program_in_path(packing, path) < 0 || pipe2(ends, O_CLOEXEC) < 0) return false;

@@ -81,7 +81,7 @@ int64_t result_cache_newest_ctime_ns(const struct build *b, size_t first, size_t
 }
 
 static bool has_external_inputs(const struct compose_build *w) {
-    for (char **c = w->contexts; c && *c; c++) {
+    for (const char **c = w->contexts; c && *c; c++) {
         const char *value = strchr(*c, '=') + 1;
         if (*value != '/' && !str_starts(value, "docker-image://")) return true;
     }

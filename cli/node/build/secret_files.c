@@ -56,7 +56,7 @@ static int expose_secrets(struct build *b, struct compose_build *w, struct err *
 static int expose_ssh_keys_with_commas(struct build *b, struct compose_build *w, struct err *err) {
     size_t n = 0;
     while (w->ssh && w->ssh[n]) n++;
-    char **all = need(arena_alloc(&b->arena, (n + 1) * sizeof *all));
+    const char **all = need(arena_alloc(&b->arena, (n + 1) * sizeof *all));
     for (size_t i = 0; i < n; i++) {
         const char *path = strchr(w->ssh[i], '=') + 1;
         all[i] = w->ssh[i];

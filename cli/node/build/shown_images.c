@@ -107,7 +107,7 @@ static int show_image(const struct shown_images *s, const char *digest, struct e
 static void move_to_end(struct strv *list, const char *text) {
     for (size_t i = 0; i + 1 < list->n; i++) {
         if (!str_eq(list->v[i], text)) continue;
-        char *found = list->v[i];
+        const char *found = list->v[i];
         list->v[i] = list->v[i + 1];
         list->v[i + 1] = found;
     }

@@ -505,6 +505,6 @@ int step_main(int argc, char **argv) {
     ensure(strv_add(&all, path) == 0);
     if (build_is_unprivileged()) ensure(strv_add(&all, "--cgroup-manager=disabled") == 0);
     for (int i = 0; i < argc; i++) ensure(strv_add(&all, argv[i]) == 0);
-    execv(path, all.v);
+    execv(path, str_argv(all.v));
     return cli_fail(EXIT_FAILED, "%s: %s", path, err_text(errno));
 }

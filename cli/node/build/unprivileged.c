@@ -42,7 +42,7 @@ static void reduce_environment(const char *home) {
             if (str_starts(*e, kept[i])) ensure(strv_add(&env, *e) == 0);
     ensure(strv_take(&env, need(mem_printf("HOME=%s", home))) == 0);
     ensure(strv_add(&env, BUILD_UNPRIVILEGED_VARIABLE "=1") == 0);
-    environ = env.v;
+    environ = str_argv(env.v);
 }
 
 /* Both locks are held until this process exits. The first keeps the agent from removing the cache. The second makes the builds

@@ -88,7 +88,7 @@ static int show_base_image(struct unprivileged_build *b, const char *name, char 
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     const Orlop__ImageInfo *image;
     struct err err = {0};
-    char *digest = NULL;
+    const char *digest = NULL;
     int r = builder_images_resolve(name, &a, &digest);
     if (r) return r;
     if (is_denied(b, digest)) return refuse_base_image(b, name);

@@ -27,7 +27,7 @@ void variables_set(struct variables *v, const char *name, size_t n, const char *
     char *entry = need(mem_printf("%.*s%s%s", (int) n, name, value ? "=" : "", value ? value : ""));
     for (size_t i = 0; i < v->all.n; i++) {
         if (!is_named(v->all.v[i], name, n)) continue;
-        mem_free(v->all.v[i]);
+        mem_free(str_writable(v->all.v[i]));
         v->all.v[i] = entry;
         return;
     }

@@ -88,7 +88,7 @@ int cluster_stop_and_remove(const struct paths *p) {
 static void hardlink_host_images(const struct paths *p, const struct machine *m) {
     static const char *const parts[] = {"oci-layout", "blobs", "layers", "index.json"};
     char from[array_len(parts)][PATHS_FULL_MAX], to[PATHS_FULL_MAX], output[OUTPUT_MAX];
-    char *argv[array_len(parts) + 4] = {(char[]){"cp"}, (char[]){"-al"}};
+    const char *argv[array_len(parts) + 4] = {(char[]){"cp"}, (char[]){"-al"}};
     size_t n = 2;
     for (size_t i = 0; i < array_len(parts); i++) {
         char name[32];
@@ -120,7 +120,7 @@ static int init_cluster(struct cli *cli, void *ctx) {
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__Cluster *answer;
-    q.address = (char *) (uintptr_t) address_with_port(t->first, address);
+    q.address = address_with_port(t->first, address);
     const pid_t agent = agent_restart_get_old_pid(cli);
     int r = client_open(cli, &c);
     if (!r) r = pools_set(c, &t->pools);

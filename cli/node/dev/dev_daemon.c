@@ -24,10 +24,8 @@ int dev_daemon_start(const struct paths *p, const char *role) {
         return cli_fail(EXIT_FAILED, "cannot create a pipe: %s", err_text(errno));
     auto_fd int from = ready[0], to = ready[1];
     auto_fd int null = open("/dev/null", O_RDWR | O_CLOEXEC);
-    char *argv[] = {
-        (char[]){"orlop"},       (char[]){"--run-dir"},         (char *) (uintptr_t) p->run,
-        (char[]){"--state-dir"}, (char *) (uintptr_t) p->state, (char[]){"dev"},
-        (char[]){"--as"},        (char *) (uintptr_t) role,     NULL};
+    const char *argv[] = {"orlop", "--run-dir", p->run, "--state-dir", p->state,
+                          "dev",   "--as",      role,   NULL};
     const struct program_fd fds[] = {{null, STDIN_FILENO}, {to, STDOUT_FILENO}};
     int r = program_spawn(self, argv, fds, array_len(fds), true, &pid);
     if (r < 0) return cli_fail(EXIT_FAILED, "cannot start %s: %s", self, err_text(r));

@@ -17,7 +17,7 @@ static int run_vm_check_program(char output[static OUTPUT_MAX], struct err *err)
         return err_say(err, -ENOTSUP, "micro-VMs need an x86-64 processor");
     int r = program_find(name, "../runtime", path, err);
     if (r < 0) return r;
-    r = program_capture(path, (char *[]){name, NULL}, "", TIMEOUT_MS, output, OUTPUT_MAX);
+    r = program_capture(path, (const char *[]){name, NULL}, "", TIMEOUT_MS, output, OUTPUT_MAX);
     if (r > 0) return err_say(err, -EIO, "%s exited with code %d", name, r);
     return r < 0 ? err_set(err, r, "cannot run %s", name) : 0;
 }

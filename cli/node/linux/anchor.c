@@ -97,7 +97,8 @@ static int keeper_path(char out[static PROGRAM_PATH_MAX]) {
 }
 
 static int spawn(const char *keeper, char *self, const char *log, pid_t *ret) {
-    char *argv[] = {(char[]){"orlop-keeper"}, (char[]){"anchor"}, (char[]){"--orlop"}, self, NULL};
+    const char *argv[] = {(char[]){"orlop-keeper"}, (char[]){"anchor"}, (char[]){"--orlop"}, self,
+                          NULL};
     auto_fd int in = open("/dev/null", O_RDONLY | O_CLOEXEC);
     auto_fd int out = open(log, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
     if (in < 0 || out < 0) return -errno;

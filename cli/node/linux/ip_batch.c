@@ -16,7 +16,7 @@ enum { IP_MS = 30000, IP_OUTPUT = 1024 };
 static void run_ip(const char *netns, const char *text) {
     static const char program[] = "/sbin/ip";
     char output[IP_OUTPUT];
-    char *argv[] = {(char[]){"ip"}, (char[]){"-batch"}, (char[]){"-"}, NULL};
+    const char *argv[] = {(char[]){"ip"}, (char[]){"-batch"}, (char[]){"-"}, NULL};
     if (netns) {
         auto_fd int ns = open(netns, O_RDONLY | O_CLOEXEC);
         if (ns < 0 || setns(ns, CLONE_NEWNET) < 0)

@@ -30,7 +30,8 @@ static bool is_same_image(const char *a, const char *b) {
 
 /* HAS is false if the file uses the image's default. */
 static void compare_command_or_entrypoint(const struct compared *x, const char *member,
-                                          const char *what, bool has, char **words, size_t n) {
+                                          const char *what, bool has, const char **words,
+                                          size_t n) {
     json_t *actual = json_object_get(x->config, member),
            *in_file = docker_json_string_array(words, n);
     const json_t *wanted = has && n ? in_file : json_object_get(x->image, member);
@@ -223,7 +224,6 @@ static void drop_privileges_docker_grants(const json_t *host, Orlop__Service *s)
 /* Removes the privileges that Docker's container already has, and reports any host access that
  * remains. A privilege that this function does not know is thus reported by default. */
 static void compare_privileges(const struct compared *x) {
-    static char none[] = "";
     const json_t *host = json_object_get(x->container, "HostConfig");
     const char *seccomp = security_option(host, "seccomp");
     Orlop__Service rest = *x->s;
@@ -231,10 +231,10 @@ static void compare_privileges(const struct compared *x) {
     rest.n_mounts = 0;     /* see compare_mounts() */
     rest.resources = NULL; /* limits grant no access */
     drop_privileges_docker_grants(host, &rest);
-    if (str_eq(rest.pid_mode, schema_text(host, "PidMode"))) rest.pid_mode = none;
-    if (str_eq(rest.ipc_mode, schema_text(host, "IpcMode"))) rest.ipc_mode = none;
-    if (str_eq(rest.network_mode, schema_text(host, "NetworkMode"))) rest.network_mode = none;
-    if (str_eq(rest.apparmor, security_option(host, "apparmor"))) rest.apparmor = none;
+    if (str_eq(rest.pid_mode, schema_text(host, "PidMode"))) rest.pid_mode = "";
+    if (str_eq(rest.ipc_mode, schema_text(host, "IpcMode"))) rest.ipc_mode = "";
+    if (str_eq(rest.network_mode, schema_text(host, "NetworkMode"))) rest.network_mode = "";
+    if (str_eq(rest.apparmor, security_option(host, "apparmor"))) rest.apparmor = "";
     if (str_eq(schema_text(host, "UTSMode"), "host")) rest.host_uts = false;
     if (str_eq(schema_text(host, "CgroupnsMode"), "host")) rest.host_cgroup = false;
     if (str_eq(seccomp, "unconfined")) rest.seccomp_unconfined = false;

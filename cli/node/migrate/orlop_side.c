@@ -74,7 +74,7 @@ static int run_orlop_command(const struct step_ctx *k, int (*verb)(struct cli *,
     append_json_strings(&cli.project.files, json_object_get(k->steps, "Files"));
     append_json_strings(&cli.project.env_files, json_object_get(k->steps, "EnvFiles"));
     append_json_strings(&argv, need(words));
-    int r = verb(&cli, (int) argv.n, argv.v);
+    int r = verb(&cli, (int) argv.n, str_argv(argv.v));
     strv_fini(&cli.project.files);
     strv_fini(&cli.project.env_files);
     strv_fini(&argv);

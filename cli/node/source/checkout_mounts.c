@@ -15,7 +15,7 @@
 #include "worker.h"
 
 /* On a volume: the path that it stands for, such as "./data" or "..". */
-static char path_label[] = "orlop.checkout-path";
+static const char path_label[] = "orlop.checkout-path";
 
 struct conversion {
     Orlop__App *app;

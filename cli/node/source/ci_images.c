@@ -13,7 +13,7 @@
 enum { SHORT_ID_LEN = 7 };
 
 /* NULL: it has no such label. */
-static char *revision_of(const Orlop__ImageInfo *image) {
+static const char *revision_of(const Orlop__ImageInfo *image) {
     for (size_t i = 0; i < image->n_labels; i++)
         if (str_starts(image->labels[i], REVISION_LABEL "="))
             return image->labels[i] + strlen(REVISION_LABEL "=");
@@ -21,7 +21,8 @@ static char *revision_of(const Orlop__ImageInfo *image) {
 }
 
 /* *RET is the label of S's pinned image, in A, or NULL. Returns an exit code. */
-static int read_revision(struct client *c, const Orlop__Service *s, struct arena *a, char **ret) {
+static int read_revision(struct client *c, const Orlop__Service *s, struct arena *a,
+                         const char **ret) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     Orlop__ImageInfo *image;
     auto_free char *pinned =
@@ -39,7 +40,7 @@ static bool names_commit(const char *revision, const char *commit) {
 static int check_service(struct client *c, const Orlop__Service *s, const char *commit,
                          bool *ret_awaited) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    char *revision;
+    const char *revision;
     const int r = read_revision(c, s, &a, &revision);
     if (r || (revision && names_commit(revision, commit))) return r;
 
@@ -73,7 +74,7 @@ bool ci_images_warn_if_stale(struct client *c, struct compose_project *p, const 
     for (size_t i = 0; i < app->n_services; i++) {
         const Orlop__Service *s = app->services[i];
         SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-        char *revision = NULL;
+        const char *revision = NULL;
         if (compose_pull_of(p, s->name).built && *s->image_digest)
             (void) read_revision(c, s, &a, &revision); /* no label, no warning */
         if (!revision || !*revision || names_commit(revision, commit)) continue;

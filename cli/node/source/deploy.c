@@ -210,7 +210,7 @@ static int run_pipeline(void *ctx) {
         .commit = run->commit->id,
         .hide_host = true,
         .stay_in_directory = true};
-    explicit_bzero(run->job->age_key, strlen(run->job->age_key));
+    explicit_bzero(str_writable(run->job->age_key), strlen(run->job->age_key));
     arena_init(&run->arena, (size_t) 2 * CLIENT_ARENA_MAX);
     report_collect_errors();
 
@@ -242,7 +242,8 @@ static int run_in_jail(struct source_worker *w, struct pipeline_run *run, struct
 }
 
 /* STATUS is the jail's exit code, or -ETIMEDOUT. */
-static char *reason_of_failure(struct source_worker *w, const Orlop__SourceRun *run, int status) {
+static const char *reason_of_failure(struct source_worker *w, const Orlop__SourceRun *run,
+                                     int status) {
     static const char *const jail_error[] = {"orlop: ", NULL};
     if (run->n_errors) return run->errors[0];
     if (status == JAIL_SETUP_FAILED) return worker_find_error_in_log(w, jail_error);
@@ -255,11 +256,10 @@ static char *reason_of_failure(struct source_worker *w, const Orlop__SourceRun *
 
 static int interpret_report(struct source_worker *w, const struct report *report, int status,
                             Orlop__SourceRun *run, struct err *err) {
-    static char deployed[] = "deployed", unchanged[] = "unchanged";
     if (status < 0 && status != -ETIMEDOUT) return status;
     report_read_details(report, w->job->variables, run, &w->arena);
     if (status == 0) {
-        run->result = report->changed ? deployed : unchanged;
+        run->result = report->changed ? "deployed" : "unchanged";
         run->revision = report->revision;
         run->sops_values_differ = report->sops_values_differ;
         run->has_stale_image = report->has_stale_image;

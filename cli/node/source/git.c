@@ -128,7 +128,7 @@ static int exec_program(void *ctx) {
         if (!strncasecmp(*e, "http_proxy=", 11) || !strncasecmp(*e, "https_proxy=", 12) ||
             !strncasecmp(*e, "no_proxy=", 9))
             ensure(strv_add(&env, *e) == 0);
-    environ = env.v;
+    environ = str_argv(env.v);
     (void) setrlimit(RLIMIT_DATA, &memory); /* fails only if the limit is lower */
     execvp(argv[0], argv);
     fprintf(stderr, "fatal: %s is not installed on the scheduler's node\n", argv[0]);

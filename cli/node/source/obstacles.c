@@ -131,11 +131,10 @@ static bool is_built(const struct compose_project *p, const Orlop__App *app, con
 /* The deployment would have replaced these with images and volumes of the app's own. */
 static Orlop__App *without_builds_and_checkout(const struct compose_project *p,
                                                const Orlop__App *app, struct arena *a) {
-    static char unbuilt[] = "localhost/not-built";
     Orlop__App *copy = need(arena_copy(a, &app->base));
     for (size_t i = 0; i < copy->n_services; i++) {
         Orlop__Service *s = copy->services[i];
-        if (!*s->image_digest && is_built(p, app, s->image)) s->image = unbuilt;
+        if (!*s->image_digest && is_built(p, app, s->image)) s->image = "localhost/not-built";
 
         size_t kept = 0;
         for (size_t k = 0; k < s->n_mounts; k++)

@@ -77,8 +77,8 @@ void report_write_details(struct report *r, Orlop__SourceBuild **builds, size_t 
 
 /* --- in the worker --------------------------------------------------------------------------- */
 
-static void make_all_printable(char **texts, size_t n) {
-    for (size_t i = 0; i < n; i++) str_make_printable(texts[i], "");
+static void make_all_printable(const char **texts, size_t n) {
+    for (size_t i = 0; i < n; i++) str_make_printable(str_writable(texts[i]), "");
 }
 
 void report_read_details(const struct report *r, const Orlop__AppVariables *variables,
@@ -89,11 +89,12 @@ void report_read_details(const struct report *r, const Orlop__AppVariables *vari
             : arena_unpack(a, &orlop__source_run__descriptor, r->details, r->len);
     if (!m || m->n_errors > REPORT_ERRORS_MAX) return;
 
-    for (size_t i = 0; i < m->n_errors; i++) redact_variables(m->errors[i], variables);
+    for (size_t i = 0; i < m->n_errors; i++)
+        redact_variables(str_writable(m->errors[i]), variables);
     make_all_printable(m->errors, m->n_errors);
     make_all_printable(m->missing_variables, m->n_missing_variables);
     for (size_t i = 0; i < m->n_builds; i++) {
-        make_all_printable((char *[]){m->builds[i]->inputs, m->builds[i]->digest}, 2);
+        make_all_printable((const char *[]){m->builds[i]->inputs, m->builds[i]->digest}, 2);
         make_all_printable(m->builds[i]->base_images, m->builds[i]->n_base_images);
     }
     run->errors = m->errors, run->n_errors = m->n_errors;

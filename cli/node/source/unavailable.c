@@ -65,7 +65,7 @@ static int check_build(const struct unavailable *u, const struct compose_build *
     auto_free char *dockerfile = build_dockerfile_path(b);
     int r = check_use(u, &(struct use){.path = dockerfile}, ret_temporary);
     if (!r) r = check_context(u, b->context, dockerfile, ret_temporary);
-    for (char **c = b->contexts; !r && c && *c; c++)
+    for (const char **c = b->contexts; !r && c && *c; c++)
         if (strchr(*c, '=')[1] == '/') r = check_context(u, strchr(*c, '=') + 1, "", ret_temporary);
     return r;
 }

@@ -136,16 +136,16 @@ char *worker_find_error_in_log(struct source_worker *w, const char *const words[
 }
 
 static int deploy(struct source_worker *w, Orlop__SourceResult *result, struct err *err) {
-    static char rejected[] = "rejected";
     Orlop__SourceRun *run = need(pb_new(&w->arena, source_run));
     run->commit = need(pb_new(&w->arena, commit));
-    run->result = rejected;
+    run->result = "rejected";
     w->commit = run->commit;
     int r = git_check_out(w, run->commit, err);
     const bool unusable = r == -EFBIG;
     if (r == 0) r = deploy_checkout(w, run, err);
     if (r == -ESTALE) return r;
-    if (r < 0) str_make_printable(run->error = need(arena_strdup(&w->arena, err->text)), "");
+    if (r < 0)
+        str_make_printable(str_writable(run->error = need(arena_strdup(&w->arena, err->text))), "");
     auto_free char *log = redacted_log(w, false);
     run->log = need(arena_strdup(&w->arena, log));
     run->variables_idx = w->job->variables ? w->job->variables->changed_idx : 0;

@@ -33,7 +33,7 @@ static bool has_directory_options(const struct build_dir_options *o) {
 }
 
 enum build_dir_choice build_dir_classify_operands(const struct build_dir_options *o,
-                                                  char *const *operands, int n,
+                                                  const char *const *operands, int n,
                                                   const struct strv *services) {
     if (has_directory_options(o)) return BUILD_DIR_YES;
     if (n != 1) return BUILD_DIR_NO;
@@ -62,10 +62,11 @@ static char *absolute_path(struct arena *a, const char *path) {
 
 /* Parses "id=token,src=file" or "id=token,env=TOKEN". By default the ID names the variable or
  * file. */
-static int parse_secret(char *text, struct compose_build_secret *ret) {
+static int parse_secret(const char *text, struct compose_build_secret *ret) {
     const char *file = NULL, *variable = NULL;
     bool known = true, of_env = false;
-    for (char *save, *one = strtok_r(text, ",", &save); one; one = strtok_r(NULL, ",", &save)) {
+    for (char *save, *one = strtok_r(str_writable(text), ",", &save); one;
+         one = strtok_r(NULL, ",", &save)) {
         const char *value = strchr(one, '=') ? strchr(one, '=') + 1 : "";
         if (str_starts(one, "id="))
             ret->id = value;
@@ -93,8 +94,8 @@ static int parse_secret(char *text, struct compose_build_secret *ret) {
 }
 
 /* "NAME:ADDRESS" -> "NAME=ADDRESS" */
-static char **normalize_extra_hosts(struct arena *a, const struct strv *list) {
-    char **ret = need(arena_alloc(a, (list->n + 1) * sizeof *ret));
+static const char **normalize_extra_hosts(struct arena *a, const struct strv *list) {
+    const char **ret = need(arena_alloc(a, (list->n + 1) * sizeof *ret));
     for (size_t i = 0; i < list->n; i++) {
         ret[i] = need(arena_strdup(a, list->v[i]));
         char *colon = strchr(ret[i], ':');
@@ -104,8 +105,8 @@ static char **normalize_extra_hosts(struct arena *a, const struct strv *list) {
 }
 
 /* Makes directories absolute. Prints the error and returns NULL on failure. */
-static char **resolve_build_contexts(struct arena *a, const struct strv *list) {
-    char **ret = need(arena_alloc(a, (list->n + 1) * sizeof *ret));
+static const char **resolve_build_contexts(struct arena *a, const struct strv *list) {
+    const char **ret = need(arena_alloc(a, (list->n + 1) * sizeof *ret));
     for (size_t i = 0; i < list->n; i++) {
         const char *value = strchr(list->v[i], '=');
         ret[i] = list->v[i];

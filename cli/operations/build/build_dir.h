@@ -21,7 +21,7 @@ enum build_dir_choice {
 /* Decides whether the operands of `orlop build` name a directory. SERVICES is NULL until the Compose file is loaded,
  * which is deferred because -f may name a Dockerfile and stdin can be read only once. */
 enum build_dir_choice build_dir_classify_operands(const struct build_dir_options *o,
-                                                  char *const *operands, int n,
+                                                  const char *const *operands, int n,
                                                   const struct strv *services);
 void build_dir_options_fini(struct build_dir_options *o);
 

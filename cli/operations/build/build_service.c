@@ -14,10 +14,10 @@
 #include "remote.h"
 
 /* `--build-arg` overrides the Compose file. */
-static char **merge_args(char **file, const struct strv *more, struct arena *a) {
+static const char **merge_args(const char **file, const struct strv *more, struct arena *a) {
     size_t n = 0, m = 0;
     while (file && file[n]) n++;
-    char **all = need(arena_alloc(a, (n + (more ? more->n : 0) + 1) * sizeof *all));
+    const char **all = need(arena_alloc(a, (n + (more ? more->n : 0) + 1) * sizeof *all));
     for (size_t i = 0; i < n; i++) {
         size_t len = strcspn(file[i], "="), k = 0;
         while (more && k < more->n &&
@@ -36,12 +36,12 @@ static char **merge_args(char **file, const struct strv *more, struct arena *a) 
 }
 
 /* As in Docker, the environment gives the default for this one argument. */
-static char **add_source_date_epoch_arg(char **args, struct arena *a) {
-    static char name[] = "SOURCE_DATE_EPOCH";
-    for (char **arg = args; *arg; arg++)
+static const char **add_source_date_epoch_arg(const char **args, struct arena *a) {
+    static const char name[] = "SOURCE_DATE_EPOCH";
+    for (const char **arg = args; *arg; arg++)
         if (str_starts(*arg, "SOURCE_DATE_EPOCH=")) return args;
-    return merge_args(args, &(struct strv){.v = (char *[]){name}, .n = !str_empty(getenv(name))},
-                      a);
+    return merge_args(
+        args, &(struct strv){.v = (const char *[]){name}, .n = !str_empty(getenv(name))}, a);
 }
 
 static int build_locally_or_remotely(struct cli *cli, struct client *c,
@@ -55,7 +55,7 @@ static int build_locally_or_remotely(struct cli *cli, struct client *c,
     return build_remote(c, b, cli->build_reuse, quiet, print_digest);
 }
 
-static bool has_keep_git_dir_arg(char *const *args) {
+static bool has_keep_git_dir_arg(const char *const *args) {
     static const char name[] = "BUILDKIT_CONTEXT_KEEP_GIT_DIR=";
     bool keep = false;
     for (; args && *args; args++)
@@ -109,13 +109,13 @@ static void append_to_dedup_key(json_t *key, const char *text) {
 static bool record_build_if_new(const struct compose_build *b, struct strv *done) {
     const char *const texts[] = {
         b->image, b->context, b->arch, b->dockerfile, b->dockerfile_inline, b->target, b->network};
-    char **const lists[] = {b->constraints, b->args,    b->labels, b->contexts,
-                            b->ssh,         b->ulimits, b->hosts,  b->tags};
+    const char **const lists[] = {b->constraints, b->args,    b->labels, b->contexts,
+                                  b->ssh,         b->ulimits, b->hosts,  b->tags};
     json_auto_t *key =
         need(json_pack("[Ibbb]", (json_int_t) b->shm_bytes, b->no_cache, b->pull, b->privileged));
     for (size_t i = 0; i < array_len(texts); i++) append_to_dedup_key(key, texts[i]);
     for (size_t i = 0; i < array_len(lists); i++) {
-        for (char **item = lists[i]; item && *item; item++) append_to_dedup_key(key, *item);
+        for (const char **item = lists[i]; item && *item; item++) append_to_dedup_key(key, *item);
         append_to_dedup_key(key, NULL);
     }
     for (size_t i = 0; i < b->n_secrets; i++) append_to_dedup_key(key, b->secrets[i].id);
@@ -193,7 +193,8 @@ static int build_with_app_labels(struct cli *cli, struct client *c, const char *
     auto_free char *default_name = need(mem_printf("%s-%s", app, service));
     struct name_labels l = {.default_name = default_name};
     int r = add_hub_shadow_label(c, b->image, &l);
-    for (char **tag = b->tags; !r && tag && *tag; tag++) r = add_hub_shadow_label(c, *tag, &l);
+    for (const char **tag = b->tags; !r && tag && *tag; tag++)
+        r = add_hub_shadow_label(c, *tag, &l);
     if (l.in_registry) ensure(strv_add(&l.labels, owner) == 0);
     if (l.labels.n) labelled.labels = merge_args(b->labels, &l.labels, &a);
     if (!r) r = build_with_cli_options(cli, c, &labelled, o, false);

@@ -14,7 +14,7 @@
 
 /* In a Git hook, the variables that are unset here name the user's own repository. A server may refuse a shallow fetch,
  * or one by commit ID; the second attempt fetches everything. The umask makes the image independent of the user's. */
-static char script[] =
+static const char script[] =
     "set -e; cd \"$1\"; umask 022\n"
     "unset GIT_DIR GIT_WORK_TREE GIT_INDEX_FILE GIT_OBJECT_DIRECTORY GIT_COMMON_DIR\n"
     "git init -q tree; cd tree\n"
@@ -30,8 +30,8 @@ static char script[] =
     "find . -name .git -prune -exec rm -rf {} +\n";
 
 static int check_out(char *into, char *url, char *ref, struct err *err) {
-    char git[PROGRAM_PATH_MAX],
-        *argv[] = {(char[]){"sh"}, (char[]){"-c"}, script, (char[]){"sh"}, into, url, ref, NULL};
+    char git[PROGRAM_PATH_MAX];
+    const char *argv[] = {"sh", "-c", script, "sh", into, url, ref, NULL};
     const struct program_fd output = {STDERR_FILENO, STDOUT_FILENO};
     pid_t pid;
     if (*ref == '-') return err_say(err, -EINVAL, "invalid Git reference '%s'", ref);

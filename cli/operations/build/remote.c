@@ -81,12 +81,12 @@ static bool can_builder_use_image(const struct remote *r, const Orlop__ImageInfo
 }
 
 /* The client resolves and pulls base images, because it has the registry credentials. */
-static int resolve_and_send_base_image(struct remote *r, char *name, struct arena *a) {
+static int resolve_and_send_base_image(struct remote *r, const char *name, struct arena *a) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     Orlop__BuildFrame f = ORLOP__BUILD_FRAME__INIT;
     struct err err = {0};
     const Orlop__ImageInfo *m = NULL;
-    str_make_printable(name, "");
+    str_make_printable(str_writable(name), "");
     q.name = name;
     bool by_digest = image_name_is_digest(name); /* names no registry */
     int e = r->what->pull && !by_digest
@@ -148,7 +148,8 @@ static int choose_node(struct remote *r) {
     auto_strv struct strv constraints = {0};
     struct err err = {0};
     Orlop__BuildNode *node = NULL;
-    for (char **c = r->what->constraints; c && *c; c++) ensure(strv_add(&constraints, *c) == 0);
+    for (const char **c = r->what->constraints; c && *c; c++)
+        ensure(strv_add(&constraints, *c) == 0);
     if (r->what->arch)
         ensure(strv_take(&constraints,
                          need(mem_printf("node.platform.arch == %s", r->what->arch))) == 0);
@@ -166,7 +167,7 @@ static int choose_node(struct remote *r) {
 }
 
 /* The builder tags the image only in its node's store; this records the tag in the cluster. */
-static int tag_image_in_cluster(struct remote *r, char *name) {
+static int tag_image_in_cluster(struct remote *r, const char *name) {
     Orlop__ImageTagRequest q = ORLOP__IMAGE_TAG_REQUEST__INIT;
     Orlop__ImageTagAnswer *response;
     q.name = r->digest;

@@ -23,7 +23,8 @@ static void hash_inputs(const struct compose_build *what, const Orlop__BuildSpec
     buf_add(&inputs, packed, len);
     for (size_t i = 0; i < spec->n_secrets; i++)
         buf_printf(&inputs, "secret %s\n", spec->secrets[i]->id);
-    for (char **c = what->constraints; c && *c; c++) buf_printf(&inputs, "constraint %s\n", *c);
+    for (const char **c = what->constraints; c && *c; c++)
+        buf_printf(&inputs, "constraint %s\n", *c);
     if (what->arch) buf_printf(&inputs, "arch %s\n", what->arch);
     ensure(buf_error(&inputs) == 0);
     files_sha256(buf_str(&inputs), inputs.len, ret);
@@ -41,7 +42,7 @@ Orlop__SourceBuild *build_reuse_begin(struct build_reuse *r, const struct compos
                                       const Orlop__BuildSpec *spec) {
     Orlop__SourceBuild *m = need(pb_new(r->arena, source_build));
     m->inputs = need(arena_alloc(r->arena, FILES_HEX));
-    hash_inputs(what, spec, m->inputs);
+    hash_inputs(what, spec, str_writable(m->inputs));
     return m;
 }
 

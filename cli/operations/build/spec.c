@@ -20,7 +20,7 @@ char *build_dockerfile_path(const struct compose_build *w) {
     return take_small ? small : path;
 }
 
-static size_t count_strings(char *const *list) {
+static size_t count_strings(const char *const *list) {
     size_t n = 0;
     while (list && list[n]) n++;
     return n;

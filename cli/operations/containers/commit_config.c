@@ -11,7 +11,7 @@ static void set_json_member(json_t *o, const char *key, json_t *value) {
     ensure(json_object_set_new(o, key, need(value)) == 0);
 }
 
-static json_t *strings_to_json_array(char *const *v, size_t n) {
+static json_t *strings_to_json_array(const char *const *v, size_t n) {
     json_t *list = need(json_array());
     for (size_t i = 0; i < n; i++)
         ensure(json_array_append_new(list, need(json_string(v[i]))) == 0);

@@ -7,7 +7,7 @@
 #include "cli/core/args.h"
 
 struct containers_query {
-    char *app;                /* NULL: of all apps */
+    const char *app;          /* NULL: of all apps */
     const struct args *names; /* services or containers; none, or NULL: all */
     bool all;                 /* include stopped containers */
 };

@@ -20,7 +20,7 @@ static int take_sample(struct client *c, const struct live *l, struct arena *a,
     Orlop__TaskUsageRequest q = ORLOP__TASK_USAGE_REQUEST__INIT;
     int r = containers_list(c, &l->of, a, &list);
     if (r) return r;
-    char **tasks = need(arena_alloc(a, (list->n_tasks + 1) * sizeof *tasks));
+    const char **tasks = need(arena_alloc(a, (list->n_tasks + 1) * sizeof *tasks));
     for (size_t i = 0; i < list->n_tasks; i++) tasks[i] = list->tasks[i]->task;
     q.tasks = tasks;
     q.n_tasks = list->n_tasks;

@@ -58,8 +58,7 @@ static void read_required_glibc(const char *dir, const char *name, struct releas
                    *member = need(mem_printf("%.*s/share/orlop/release", stem, name));
     const char *argv[] = {"tar", "-xzOf", path, member, NULL};
     if (program_in_path(argv[0], tar) < 0 ||
-        program_run(tar, (char *const *) (uintptr_t) argv, "", TAR_TIMEOUT_MS, fields,
-                    sizeof fields) != 0)
+        program_run(tar, argv, "", TAR_TIMEOUT_MS, fields, sizeof fields) != 0)
         return;
 
     const char *line = strstr(fields, "\nglibc="), *value = line ? line + strlen("\nglibc=") : "";

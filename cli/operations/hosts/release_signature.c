@@ -44,8 +44,7 @@ static int run_ssh_keygen(const char *signers, const char *signature, const char
                           SIGNER,       "-n", NAMESPACE, "-s", signature, NULL};
     if (program_in_path(argv[0], program) < 0)
         return err_say(err, -ENOENT, "--public-key needs ssh-keygen: install the OpenSSH client");
-    int r = program_run(program, (char *const *) (uintptr_t) argv, text, TIMEOUT_MS, output,
-                        sizeof output);
+    int r = program_run(program, argv, text, TIMEOUT_MS, output, sizeof output);
     if (r <= 0) return r ? err_set(err, r, "cannot run %s", program) : 0;
     output[strcspn(output, "\r\n")] = 0;
     str_make_printable(output, "");

@@ -51,7 +51,7 @@ static void put_string_field(struct writer *w, const char *key, const char *opti
 
 /* TAG is "!override " to replace the Compose file's list instead of merging. */
 static void put_list(struct writer *w, const char *key, const char *tag, const char *option,
-                     char *const *v, size_t n) {
+                     const char *const *v, size_t n) {
     begin_option_line(w, "", "");
     buf_printf(&w->b, ", %s: %s[", key, tag);
     for (size_t i = 0; i < n; i++) {
@@ -158,18 +158,17 @@ static char *text(struct arena *a, const char *prefix, const char *middle, const
 }
 
 /* The container's DNS alias is its own name, plus the service's names with --use-aliases. */
-static void set_aliases(Orlop__ServiceNetwork *n, const struct oneoff *o, char *own,
+static void set_aliases(Orlop__ServiceNetwork *n, const struct oneoff *o, const char *own,
                         struct arena *a) {
-    char **all = need(arena_alloc(a, (n->n_aliases + 2) * sizeof *all));
+    const char **all = need(arena_alloc(a, (n->n_aliases + 2) * sizeof *all));
     size_t count = 0;
     all[count++] = own;
     if (o->use_aliases) all[count++] = need(arena_strdup(a, o->service));
     for (size_t i = 0; o->use_aliases && i < n->n_aliases; i++) all[count++] = n->aliases[i];
-    static char none[] = "";
     n->aliases = all;
     n->n_aliases = count;
     n->no_service_name = true;
-    n->ipv4_address = n->ipv6_address = n->mac_address = none; /* reserved for the service */
+    n->ipv4_address = n->ipv6_address = n->mac_address = ""; /* reserved for the service */
 }
 
 static bool shares_namespace_with(const Orlop__Service *s, const char *other) {
@@ -191,8 +190,8 @@ Orlop__Service *oneoff_find_service(const struct oneoff *o, const Orlop__App *ap
     return NULL;
 }
 
-char *oneoff_convert_service(const struct oneoff *o, Orlop__App *app, struct arena *a,
-                             char **ret_container) {
+const char *oneoff_convert_service(const struct oneoff *o, Orlop__App *app, struct arena *a,
+                                   const char **ret_container) {
     Orlop__Service *s = oneoff_find_service(o, app);
     ensure(s);
     Orlop__OneOff *of = need(pb_new(a, one_off));

@@ -10,7 +10,7 @@
 
 struct oneoff {
     const char *service;
-    char *const *command; /* NULL-terminated; empty: the service's */
+    const char *const *command; /* NULL-terminated; empty: the service's */
     const char *entrypoint, *user, *workdir, *name;
     struct strv env, env_files, labels, volumes, publish, cap_add, cap_drop;
     struct strv new_volumes; /* named volumes that the files do not declare */
@@ -28,7 +28,7 @@ char *oneoff_parse_volume_name(const char *text);
 char *oneoff_options_to_yaml(const struct oneoff *o, struct strv *ret_options);
 /* Turns O's service into the one-off; APP's other services are its dependencies. Returns its service name, and its
  * container name in *RET_CONTAINER. */
-char *oneoff_convert_service(const struct oneoff *o, Orlop__App *app, struct arena *a,
-                             char **ret_container);
+const char *oneoff_convert_service(const struct oneoff *o, Orlop__App *app, struct arena *a,
+                                   const char **ret_container);
 
 #endif

@@ -7,7 +7,7 @@
 #include "cli/output/render.h"
 #include "proto/model/revision.h"
 
-static int fetch_status(struct client *c, char *app, struct arena *a,
+static int fetch_status(struct client *c, const char *app, struct arena *a,
                         const Orlop__AppStatusAnswer **ret) {
     Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
     q.app = app;

@@ -105,7 +105,7 @@ static int upload_bind_mounts(struct preparation *x, Orlop__App *app) {
 /* --- from the Compose files ------------------------------------------------------------------- */
 
 static int load_project(struct preparation *x) {
-    char *service = (char *) (uintptr_t) x->what->service;
+    const char *service = x->what->service;
     struct compose_options o = {.only = true, .alone = x->what->no_deps};
     const char *missing;
     ensure(strv_add(&o.services, service) == 0);
@@ -122,7 +122,7 @@ static int load_project(struct preparation *x) {
 
 /* Merges the options as an additional Compose file. */
 static int load_project_with_run_options(struct preparation *x) {
-    char *service = (char *) (uintptr_t) x->what->service;
+    const char *service = x->what->service;
     auto_strv struct strv options = {0};
     x->more = oneoff_options_to_yaml(x->what, &options);
     struct compose_options o = {.more = x->more, .only = true, .alone = x->what->no_deps};
@@ -215,7 +215,7 @@ static int load_options_alone(struct preparation *x, struct compose_project **re
 static void make_paths_absolute(struct strv *paths) {
     for (size_t i = 0; i < paths->n; i++) {
         if (*paths->v[i] == '/') continue;
-        auto_free char *here = need(getcwd(NULL, 0)), *relative = paths->v[i];
+        auto_free char *here = need(getcwd(NULL, 0)), *relative = str_writable(paths->v[i]);
         paths->v[i] = need(mem_printf("%s/%s", here, relative));
     }
 }

@@ -35,8 +35,8 @@ void app_changes_list_affected_services(const Orlop__App *before, const Orlop__A
     }
 }
 
-int app_changes_fetch_revision(struct client *c, char *app, uint64_t revision, struct arena *a,
-                               const Orlop__App **ret) {
+int app_changes_fetch_revision(struct client *c, const char *app, uint64_t revision,
+                               struct arena *a, const Orlop__App **ret) {
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
     const Orlop__AppSpecAnswer *response;
     q.app = app;
@@ -53,7 +53,7 @@ static const Orlop__App *fetch_app_spec(struct client *c, const Orlop__AppSpecRe
     return r < 0 ? NULL : response->app;
 }
 
-const Orlop__App *app_changes_try_revision(struct client *c, char *app, uint64_t revision,
+const Orlop__App *app_changes_try_revision(struct client *c, const char *app, uint64_t revision,
                                            struct arena *a) {
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
     q.app = app;
@@ -61,15 +61,15 @@ const Orlop__App *app_changes_try_revision(struct client *c, char *app, uint64_t
     return fetch_app_spec(c, &q, a);
 }
 
-const Orlop__App *app_changes_try_accepted(struct client *c, char *app, struct arena *a) {
+const Orlop__App *app_changes_try_accepted(struct client *c, const char *app, struct arena *a) {
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
     q.app = app;
     q.as_accepted = true;
     return fetch_app_spec(c, &q, a);
 }
 
-int app_changes_list_pending_services(struct client *c, char *app, const struct strv *selected,
-                                      struct strv *ret) {
+int app_changes_list_pending_services(struct client *c, const char *app,
+                                      const struct strv *selected, struct strv *ret) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
     const Orlop__AppStatusAnswer *status;

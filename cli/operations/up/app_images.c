@@ -39,11 +39,11 @@ static bool names_non_hub_registry(const char *image) {
 }
 
 /* PATH is the Compose key that names IMAGE. LOST_ON is the node that had it, or "". */
-static int report_missing(const struct provider *p, const char *path, char *image,
+static int report_missing(const struct provider *p, const char *path, const char *image,
                           const char *lost_on) {
     if (p->how->origin) path = p->how->origin;
     print_compose_file_location(p, path);
-    str_make_printable(image, "");
+    str_make_printable(str_writable(image), "");
     auto_free char *fact = need(
         *lost_on ? mem_printf("image '%s' was only on %s, which is unreachable", image, lost_on)
                  : mem_printf("no such image '%s'", image));

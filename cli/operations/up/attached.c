@@ -118,7 +118,7 @@ static void on_closed(void *ctx, struct bus_stream *, const struct err *err) {
 static void request_status(struct run *x) {
     static const struct bus_stream_ops ops = {on_data, NULL, NULL, on_closed};
     Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
-    q.app = (char *) (uintptr_t) x->a->app;
+    q.app = x->a->app;
     q.hold_ms = HOLD_MS;
     q.seen_mark = x->seen_mark;
     q.seen_idx = x->seen_idx;
@@ -196,7 +196,7 @@ static void print_final_exits(struct logview_hooks *b, struct sink *s) {
     struct run *x = container_of(b, struct run, beside);
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
-    q.app = (char *) (uintptr_t) x->a->app;
+    q.app = x->a->app;
     const Orlop__AppStatusAnswer *now;
     if (client_try(s->client, ORLOP__METHOD__APP_STATUS, &q, &a, &now, &x->final_error) == 0) {
         x->final_error = (struct err){0};
@@ -226,7 +226,7 @@ int attached_run(struct cli *cli, const struct usage *u, const struct attached *
     Orlop__LogsRequest q = ORLOP__LOGS_REQUEST__INIT;
     struct logview how = a->how;
     how.beside = &x.beside;
-    q.app = (char *) (uintptr_t) a->app;
+    q.app = a->app;
     q.services = a->shown->v;
     q.n_services = a->shown->n;
     q.follow = true;

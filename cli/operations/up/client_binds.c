@@ -77,7 +77,8 @@ bool client_binds_can_send(const struct app_images *how, const Orlop__App *app,
 }
 
 /* Whether the deployed app, from an older client or from one on a node, has SOURCE as an ordinary path on the node. */
-static int is_deployed_as_node_path(struct client *c, char *app, const char *source, bool *ret) {
+static int is_deployed_as_node_path(struct client *c, const char *app, const char *source,
+                                    bool *ret) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
     struct err err = {0};
@@ -177,7 +178,8 @@ static int reuse_uploaded_image(struct client *c, Orlop__Mount *m,
 static void convert_bind_to_image_mount(const Orlop__App *app, Orlop__Mount *m, const char *source,
                                         struct arena *a) {
     auto_free char *key = need(mem_printf("%s/%s", app->name, source));
-    char hex[FILES_HEX], *target = m->target;
+    char hex[FILES_HEX];
+    const char *target = m->target;
     const bool of_checkout = m->of_checkout;
     files_sha256(key, strlen(key), hex);
     auto_free char *name = need(mem_printf(BIND_IMAGE_PREFIX "%.16s", hex));
@@ -205,7 +207,8 @@ static int upload_bind_as_image(const struct app_images *how, const Orlop__App *
     (void) lseek(tar, 0, SEEK_SET); /* cannot fail for a regular file */
     auto_free char *path = need(mem_printf(OS_FD_PATH, tar));
     m->image_digest = need(arena_alloc(a, IMPORT_DIGEST_MAX));
-    return image_import_built_result(how->client, path, m->source, m->image_digest, NULL);
+    return image_import_built_result(how->client, path, m->source, str_writable(m->image_digest),
+                                     NULL);
 }
 
 static int upload_or_keep_node_path(const struct app_images *how, const Orlop__App *app,

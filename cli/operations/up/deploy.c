@@ -91,7 +91,7 @@ static int check_replicas(const Orlop__AppStatusAnswer *now, const struct deploy
 }
 
 int deploy_check_replaced(const Orlop__AppStatusAnswer *now, uint64_t revision,
-                          char *const *services, size_t n) {
+                          const char *const *services, size_t n) {
     if (!revision || now->revision <= revision) return 0;
     /* Before state version 10, a revert was a revision of its own. */
     if (*now->revert_reason && !now->accepted_revision)

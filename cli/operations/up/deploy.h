@@ -9,7 +9,7 @@
 
 struct deploy {
     const char *app;
-    char *const *only; /* services; NULL or empty: all */
+    const char *const *only; /* services; NULL or empty: all */
     size_t n_only;
     const uint32_t *replicas;     /* expected count for each of ONLY; NULL: any */
     uint32_t timeout_s;           /* 0: until it is ready or blocked */
@@ -33,7 +33,7 @@ must_use int deploy_next_status(struct client *c, const char *app, struct deploy
                                 const Orlop__AppStatusAnswer **ret, struct err *err);
 /* Prints an error and returns an exit code if REVISION (0: none) was superseded in any of SERVICES (N = 0: all). */
 must_use int deploy_check_replaced(const Orlop__AppStatusAnswer *now, uint64_t revision,
-                                   char *const *services, size_t n);
+                                   const char *const *services, size_t n);
 /* Its last update was paused or rolled back. */
 bool deploy_update_failed(const Orlop__ServiceStatus *s);
 /* Whether S or its update has failed, and not because another service did. */

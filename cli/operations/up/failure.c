@@ -40,7 +40,7 @@ static const Orlop__TaskInfo *find_failing(const Orlop__ServiceStatus *s, uint64
 static void print_failed_container_logs(struct cli *cli, const struct failed_up *up,
                                         const Orlop__AppStatusAnswer *now) {
     Orlop__LogsRequest q = ORLOP__LOGS_REQUEST__INIT;
-    char *tasks[LOGS_MAX];
+    const char *tasks[LOGS_MAX];
     for (size_t i = 0; i < now->n_services && q.n_services < LOGS_MAX; i++) {
         const Orlop__TaskInfo *t = find_failing(now->services[i], up->revision);
         if (t && strv_has(up->services, t->service)) tasks[q.n_services++] = t->task;

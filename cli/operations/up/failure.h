@@ -6,7 +6,7 @@
 #include "cli/client/client.h"
 
 struct failed_up {
-    char *app;
+    const char *app;
     const struct strv *services;
     uint64_t revision;
     int64_t since_unix_ns;

@@ -83,7 +83,7 @@ static void warn_if_differs_from_deployed(struct client *c, const struct compose
 }
 
 /* A source deploys its own reading of the file, with other mounts and variables. */
-static bool has_source(struct client *c, char *app, struct arena *a) {
+static bool has_source(struct client *c, const char *app, struct arena *a) {
     Orlop__SourceListRequest q = ORLOP__SOURCE_LIST_REQUEST__INIT;
     const Orlop__SourceList *list;
     q.app = app;

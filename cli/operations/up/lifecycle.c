@@ -283,14 +283,14 @@ static void add_started_dependencies(struct run *x, const struct part *p,
 
 /* N = 0 selects the whole app. With MAY_BE_GONE, a missing container is a success. */
 static int send_lifecycle_request(struct run *x, const struct part *p, Orlop__LifeVerb verb,
-                                  char **names, size_t n, bool may_be_gone) {
+                                  const char **names, size_t n, bool may_be_gone) {
     Orlop__AppLifeRequest q = ORLOP__APP_LIFE_REQUEST__INIT;
     Orlop__RequestId id;
     q.names = names;
     q.n_names = n;
     client_request_id(x->client, &id);
     q.request = &id;
-    q.app = (char *) (uintptr_t) p->app;
+    q.app = p->app;
     q.verb = verb;
     q.signal = x->life->signal;
     q.has_timeout = x->life->timeout != NULL;
@@ -320,11 +320,11 @@ static bool is_oneoff(const struct run *x, const struct part *p, const char *nam
 static int send_requests_for_app(struct run *x, const struct part *p, Orlop__LifeVerb verb,
                                  bool by_name) {
     size_t n = 0;
-    char **names =
+    const char **names =
         need(arena_alloc(&x->arena, (p->services.n + p->containers.n + 1) * sizeof *names));
     for (size_t i = 0; i < p->services.n && !by_name; i++) names[n++] = p->services.v[i];
     for (size_t i = 0; i < p->containers.n; i++) {
-        char *name = p->containers.v[i];
+        const char *name = p->containers.v[i];
         if (verb != ORLOP__LIFE_VERB__LIFE_REMOVE || !is_oneoff(x, p, name)) {
             names[n++] = name;
             continue;
@@ -359,7 +359,7 @@ static void update_from_status(struct run *x, const Orlop__AppStatusAnswer *a) {
 /* The app's status omits one-offs and replaced containers. Returns 0, or a result for poll_status(). */
 static int refresh_container_by_id(struct run *x, struct container *c, struct arena *arena) {
     Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
-    q.task = (char *) (uintptr_t) c->before;
+    q.task = c->before;
     Orlop__TaskInspectAnswer *answer;
     struct err err = {0};
     const int r = client_try(x->client, ORLOP__METHOD__TASK_INSPECT, &q, arena, &answer, &err);
@@ -490,7 +490,7 @@ static int poll_status(struct run *x, struct progress *p, Orlop__LifeVerb verb,
     }
     for (size_t i = 0; i < x->n_parts; i++) {
         Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
-        q.app = (char *) (uintptr_t) x->parts[i].app;
+        q.app = x->parts[i].app;
         q.last_good = true;
         Orlop__AppStatusAnswer *answer;
         struct err err = {0};

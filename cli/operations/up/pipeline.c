@@ -18,7 +18,7 @@ struct image_use {
     Orlop__Service *service;
     bool is_mount;
     size_t mount;
-    char *image, **digest;
+    const char *image, **digest;
     struct compose_pull policy;
     unsigned sources;
     bool uncertain;
@@ -48,7 +48,7 @@ static bool fail_too_large(struct pipeline *p) {
     return yield_step(p, PIPELINE_FAILED, finish);
 }
 
-static bool request_image(struct pipeline *p, uint32_t method, char *name, stage_fn *next) {
+static bool request_image(struct pipeline *p, uint32_t method, const char *name, stage_fn *next) {
     orlop__image_ref__init(&p->ref);
     p->ref.name = name;
     p->ref.deployer_of = p->app->name;
@@ -127,7 +127,7 @@ static bool next_image(struct pipeline *p) {
     return set_next_stage(p, start_resolving_image);
 }
 
-static bool pin_image_digest(struct pipeline *p, char *digest) {
+static bool pin_image_digest(struct pipeline *p, const char *digest) {
     struct image_use *u = &p->uses[p->use];
     *u->digest = digest;
     if (!p->provisional) return next_image(p);
@@ -298,7 +298,7 @@ static bool dry_run_pull(struct pipeline *p) {
     (void) request_image(p, ORLOP__METHOD__IMAGE_RESOLVE, p->image, on_pull_predicted);
     p->ref.known = false;
     p->ref.ask = ORLOP__IMAGE_REF__ASK__MISSING;
-    p->ref.platform = (char *) (uintptr_t) p->policy.platform;
+    p->ref.platform = p->policy.platform;
     return true;
 }
 
@@ -307,7 +307,7 @@ static bool try_next_source(struct pipeline *p) {
         (void) request_image_resolve(p);
         if (!p->offline) p->ref.ask = ORLOP__IMAGE_REF__ASK__STALE;
         p->ref.stale_ms = p->policy.stale_ms;
-        p->ref.platform = (char *) (uintptr_t) p->policy.platform;
+        p->ref.platform = p->policy.platform;
         return true;
     }
     if (consume_image_source_flag(p, SOURCE_PRESENT)) return request_present_image(p);

@@ -34,7 +34,8 @@ struct pipeline {
 
     /* The current step. */
     Orlop__Service *service;
-    char *image, path[256]; /* of the key in the Compose file */
+    const char *image;
+    char path[256]; /* of the key in the Compose file */
     struct compose_pull policy;
     const char *lost_on; /* the unreachable node that had the image, or "" */
     bool pull_failed;
@@ -51,7 +52,7 @@ struct pipeline {
     struct image_use *uses;
     size_t n_uses, use, inspected;
     unsigned sources;            /* not tried yet */
-    char *foreign;               /* the digest of another app's build that has the name, or NULL */
+    const char *foreign;         /* the digest of another app's build that has the name, or NULL */
     const char *foreign_builder; /* the app that built it */
     bool incomplete;
     bool provisional; /* a dry run looks for an image that the deployment would replace */

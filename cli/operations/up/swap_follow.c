@@ -16,7 +16,7 @@ enum { SWAP_ASK_FIRST_MS = 20, SWAP_ASK_MS = 250, SWAP_QUIET_MS = 2000 };
 
 struct swap_watch {
     struct client *client;
-    char *app;
+    const char *app;
     struct wait wait;
     int64_t since_ms;
     uint64_t id;
@@ -153,7 +153,7 @@ static void report_failover(const char *app, const Orlop__Swap *m) {
                    *f->from ? f->from : "a lost disk", f->to, loss);
 }
 
-int swap_fetch_latest(struct client *c, char *app, struct arena *a, const Orlop__Swap **ret) {
+int swap_fetch_latest(struct client *c, const char *app, struct arena *a, const Orlop__Swap **ret) {
     Orlop__SwapStatusRequest q = ORLOP__SWAP_STATUS_REQUEST__INIT;
     Orlop__SwapStatusAnswer *response;
     q.app = app;
@@ -162,11 +162,11 @@ int swap_fetch_latest(struct client *c, char *app, struct arena *a, const Orlop_
     return r;
 }
 
-int swap_follow(struct client *c, char *app, uint32_t timeout_s) {
+int swap_follow(struct client *c, const char *app, uint32_t timeout_s) {
     return swap_follow_restore(c, app, NULL, false, timeout_s);
 }
 
-int swap_follow_restore(struct client *c, char *app, const Orlop__App *before, bool undoes,
+int swap_follow_restore(struct client *c, const char *app, const Orlop__App *before, bool undoes,
                         uint32_t timeout_s) {
     struct swap_watch w = {.client = c, .app = app, .wait = wait_start(timeout_s, clock_mono_ms())};
     const Orlop__Swap *m = NULL;
@@ -174,7 +174,7 @@ int swap_follow_restore(struct client *c, char *app, const Orlop__App *before, b
     client_catch_interrupt(c);
     int r = wait_for_data_replacement(&w, &a, &m);
     bool failed = !r && (m->back || m->phase == ORLOP__SWAP__PHASE__FAILED);
-    if (failed) str_make_printable(m->text, "");
+    if (failed) render_printable(m->text);
     if (failed && !undoes)
         r = cli_fail(EXIT_FAILED, "app %s %s: %s%s", app,
                      m->failover                           ? "did not fail over"

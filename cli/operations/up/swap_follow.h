@@ -7,12 +7,12 @@
 #include "snapshot.pb-c.h"
 
 /* The app's current or latest operation, in A; NULL if there is none. Returns an exit code. */
-must_use int swap_fetch_latest(struct client *c, char *app, struct arena *a,
+must_use int swap_fetch_latest(struct client *c, const char *app, struct arena *a,
                                const Orlop__Swap **ret);
 /* TIMEOUT_S 0: no limit. Exit codes as for deploy_follow. */
-must_use int swap_follow(struct client *c, char *app, uint32_t timeout_s);
+must_use int swap_follow(struct client *c, const char *app, uint32_t timeout_s);
 /* The same for a restore or, with UNDOES, its undo. BEFORE: the revision that it replaces, or NULL. */
-must_use int swap_follow_restore(struct client *c, char *app, const Orlop__App *before, bool undoes,
-                                 uint32_t timeout_s);
+must_use int swap_follow_restore(struct client *c, const char *app, const Orlop__App *before,
+                                 bool undoes, uint32_t timeout_s);
 
 #endif

@@ -94,7 +94,7 @@ static void list_container_names(const struct cli *cli, const Orlop__App *app,
 
 /* The attach options must name services that are being started. */
 int up_check_attach_options(const struct up *up, const Orlop__App *app, const struct strv *only) {
-    const struct strv from = {.v = (char *[]){(char *) (uintptr_t) up->attached.code_from},
+    const struct strv from = {.v = (const char *[]){up->attached.code_from},
                               .n = up->attached.code_from != NULL};
     const struct strv *const lists[] = {&up->attach, &up->no_attach, &from};
     for (size_t i = 0; i < array_len(lists); i++)

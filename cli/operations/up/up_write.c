@@ -27,7 +27,7 @@ Orlop__Service *up_find_service(const Orlop__App *app, const char *name, size_t 
 
 /* *RET is the app's status before the write, or NULL. Waits for a pending `down -v -d`, because
  * cancelling it would leave the app on its old data. */
-static int fetch_previous_status(struct client *c, struct up *up, char *app, struct arena *a,
+static int fetch_previous_status(struct client *c, struct up *up, const char *app, struct arena *a,
                                  const Orlop__AppStatusAnswer **ret) {
     Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
     q.app = app;

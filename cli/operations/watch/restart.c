@@ -33,7 +33,8 @@ struct follow {
     size_t n;
 };
 
-static int send_lifecycle_request(struct follow *f, Orlop__LifeVerb verb, char *app, char *name) {
+static int send_lifecycle_request(struct follow *f, Orlop__LifeVerb verb, const char *app,
+                                  const char *name) {
     Orlop__AppLifeRequest q = ORLOP__APP_LIFE_REQUEST__INIT;
     const Orlop__AppLifeAnswer *a;
     q.app = app;
@@ -130,9 +131,9 @@ static int follow(struct follow *f, Orlop__LifeVerb verb) {
 }
 
 /* The last log line of this attempt usually explains the failure. */
-static void print_last_log_line(struct cli *cli, char *app, const struct restarted *c) {
+static void print_last_log_line(struct cli *cli, const char *app, const struct restarted *c) {
     Orlop__LogsRequest q = ORLOP__LOGS_REQUEST__INIT;
-    char *name = c->was->name;
+    const char *name = c->was->name;
     q.app = app;
     q.services = &name;
     q.n_services = 1;
@@ -141,7 +142,8 @@ static void print_last_log_line(struct cli *cli, char *app, const struct restart
     if (q.since_unix_ns) (void) logview_run(cli, (struct logview){.to_stderr = true}, &q);
 }
 
-static int restart_or_stop_and_wait(struct cli *cli, Orlop__LifeVerb verb, char *app, char *name) {
+static int restart_or_stop_and_wait(struct cli *cli, Orlop__LifeVerb verb, const char *app,
+                                    const char *name) {
     struct follow f = {0};
     int r = client_open(cli, &f.client);
     if (r) return r;
@@ -158,10 +160,10 @@ static int restart_or_stop_and_wait(struct cli *cli, Orlop__LifeVerb verb, char 
     return r;
 }
 
-int watch_restart(struct cli *cli, char *app, char *service) {
+int watch_restart(struct cli *cli, const char *app, const char *service) {
     return restart_or_stop_and_wait(cli, ORLOP__LIFE_VERB__LIFE_RESTART, app, service);
 }
 
-int watch_stop_container(struct cli *cli, char *app, char *name) {
+int watch_stop_container(struct cli *cli, const char *app, const char *name) {
     return restart_or_stop_and_wait(cli, ORLOP__LIFE_VERB__LIFE_STOP, app, name);
 }

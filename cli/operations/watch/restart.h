@@ -8,8 +8,8 @@
 
 /* Restarts or starts SERVICE's containers, but not its dependents. An immediate exit is reported with its code and
  * last log line, and is not an error. Returns 0 or an exit code. */
-must_use int watch_restart(struct cli *cli, char *app, char *service);
+must_use int watch_restart(struct cli *cli, const char *app, const char *service);
 /* Stops container NAME and waits, so that its node does not restart it during a copy. */
-must_use int watch_stop_container(struct cli *cli, char *app, char *name);
+must_use int watch_stop_container(struct cli *cli, const char *app, const char *name);
 
 #endif

@@ -177,7 +177,7 @@ int sync_pack(const struct trigger *t, const struct strv *changed, int out) {
     return r;
 }
 
-static int copy_tar_to_container(struct cli *cli, char *container, int tar) {
+static int copy_tar_to_container(struct cli *cli, const char *container, int tar) {
     struct client *c = NULL;
     int code = client_open(cli, &c);
     if (code) return code;

@@ -257,7 +257,7 @@ static int save_index(const struct image_import *im, struct err *err) {
         if (g->names.n == 0 && (r = image__index_add(&x, g->hex, g->size, g->type, NULL)) < 0)
             (void) err_set(err, r, "cannot write the index of the image store");
         for (size_t k = 0; r == 0 && k < g->names.n; k++) {
-            struct image_entry marks = {.name = g->names.v[k]};
+            struct image_entry marks = {.name = str_writable(g->names.v[k])};
             memcpy(marks.platforms, g->platforms, sizeof marks.platforms);
             if ((r = image__index_add(&x, g->hex, g->size, g->type, g->names.v[k])) < 0)
                 (void) err_set(err, r, "cannot write the index of the image store");

@@ -27,7 +27,7 @@ enum { CLOCK_TOLERANCE_MS = 1000, REPORT_BYTES = 4096 };
 static int write_trial_vm_spec(const struct trial_setup *s, enum trial_kind kind, int report,
                                int to) {
     char name[] = WORKLOAD_NAME, path[] = "/" WORKLOAD_NAME, option[] = WORKLOAD_OPTION;
-    char erofs[] = "erofs", *argv[] = {path, option};
+    const char erofs[] = "erofs", *argv[] = {path, option};
     Orlop__SandboxSpec spec = ORLOP__SANDBOX_SPEC__INIT;
     spec.task = spec.hostname = name;
     spec.argv = argv;

@@ -94,7 +94,6 @@ static ProtobufCBinaryData pack_record(Orlop__AuditRecord *record) {
 /* Prepares the record in s->audit. A write request moves it into its own Raft entry. */
 static int begin_record(struct sched *s, struct bus_stream *stream, const struct method *m,
                         const struct scope *q, const ProtobufCMessage *req, struct arena *a) {
-    static char applied[] = "applied";
     /* The excluded methods are called for each connection or heartbeat, and would displace the other records. */
     bool changes = m->effect == METHOD_WRITES && m->number != ORLOP__METHOD__PORT_FORWARD &&
                    m->number != ORLOP__SANDBOX_METHOD__SANDBOX_CONNECT &&
@@ -109,13 +108,13 @@ static int begin_record(struct sched *s, struct bus_stream *stream, const struct
     orlop__audit_record__init(&r->m);
     audit_target(&s->state, q->tenant, req, r->target);
     r->m.time_unix_ms = clock_unix_ms();
-    r->m.role = (char *) (uintptr_t) identify_caller(s, stream, q, r->user);
+    r->m.role = identify_caller(s, stream, q, r->user);
     r->m.user = r->user;
-    if (!str_eq(r->user, q->caller)) r->m.credential = (char *) (uintptr_t) q->credential;
-    r->m.tenant = (char *) (uintptr_t) affected_tenant(q, req);
-    r->m.action = (char *) (uintptr_t) action;
+    if (!str_eq(r->user, q->caller)) r->m.credential = q->credential;
+    r->m.tenant = affected_tenant(q, req);
+    r->m.action = action;
     r->m.target = r->target;
-    r->m.result = applied;
+    r->m.result = "applied";
     const ProtobufCBinaryData packed = pack_record(&r->m);
     if (!packed.data) return -ENOMEM;
     s->audit = packed;
@@ -129,13 +128,12 @@ static void on_logged(void *, int status, uint64_t) {
 
 /* The request does not wait for the entry: an exec must work on a full disk, to free it. */
 static void propose_record_if_not_written(struct sched *s, const struct bus_stream *stream) {
-    static char started[] = "started";
     Orlop__EntryJournal e = ORLOP__ENTRY_JOURNAL__INIT;
     auto_free uint8_t *untaken = s->audit.data;
     s->audit = (ProtobufCBinaryData){0};
     if (!untaken || bus_has_failed(stream)) return;
     Orlop__AuditRecord *record = ((struct auditor *) feature_data(s, &audit_feature))->record;
-    record->result = started;
+    record->result = "started";
     e.data = pack_record(record);
     int r = e.data.data ? sched_propose_one(s, ORLOP__ENTRY__WHAT_JOURNAL, &e, on_logged, NULL)
                         : -ENOMEM;

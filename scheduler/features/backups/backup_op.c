@@ -189,7 +189,7 @@ int op_list_backup_nodes(struct operation *op, struct strv *ret) {
 int op_set_download(struct operation *op, const Orlop__BackupApp *app,
                     const Orlop__BackupUpload *u) {
     struct backup_op *b = backup_of(op);
-    char *id = data_snapshots_find(b->catalog_response->data, app, u);
+    const char *id = data_snapshots_find(b->catalog_response->data, app, u);
     if (!id)
         return err_say(&op->err, -EBADMSG,
                        "the repository lacks the restic snapshot with the tags backup=%" PRIu64

@@ -69,7 +69,7 @@ static bool restores_definition(const struct fetch_op *x) {
 static const struct node *choose_download_node(struct fetch_op *x, const Orlop__BackupUpload *u) {
     const struct state *s = &x->op.base.sched->state;
     const Orlop__BackupRecovery *m = pending_restore(x);
-    char *mapped = m ? restore_plan_lookup_value(m->nodes, m->n_nodes, u->node) : NULL;
+    const char *mapped = m ? restore_plan_lookup_value(m->nodes, m->n_nodes, u->node) : NULL;
     Orlop__KeyValue move = {.key = mapped ? mapped : u->node}, *moves[] = {&move};
     const struct node *original = node_if_up(s, move.key);
     const struct node *n = x->node    ? node_if_up(s, x->node)
@@ -152,7 +152,7 @@ static const struct node *choose_node_for_path_restore(struct fetch_op *x,
             fetch_scope_destination_node(&x->op.base.sched->state, x->op.input, place);
         if (!n || !n->up) continue;
         if (!chosen) chosen = n;
-        if (n != chosen) *q->subpaths[i] = 0;
+        if (n != chosen) *str_writable(q->subpaths[i]) = 0;
     }
     return chosen ? chosen : usual;
 }
@@ -221,7 +221,7 @@ static int download_next(struct operation *op) {
                                download_next);
 }
 
-int fetch_app_as_snapshot(struct fetch_op *x, char *name, op_step *next) {
+int fetch_app_as_snapshot(struct fetch_op *x, const char *name, op_step *next) {
     if (!x->app || !x->app->n_uploads)
         return err_say(&x->op.base.err, -ENOENT, "backup %" PRIu64 " has no data of this app",
                        x->op.info.number);
@@ -255,9 +255,9 @@ static int respond_with_snapshot_name(struct operation *op) {
 
 static int fetch_requested_app(struct operation *op) {
     const Orlop__BackupFetchRequest *q = backup_of(op)->input;
-    char *name = *q->name ? q->name
-                          : backup_printf(&op->arena, "%s-backup-%" PRIu64, tenant_bare(q->app),
-                                          backup_of(op)->info.number);
+    const char *name = *q->name ? q->name
+                                : backup_printf(&op->arena, "%s-backup-%" PRIu64,
+                                                tenant_bare(q->app), backup_of(op)->info.number);
     return fetch_app_as_snapshot(container_of(op, struct fetch_op, op.base), name,
                                  respond_with_snapshot_name);
 }

@@ -24,6 +24,6 @@ struct fetch_op {
 };
 
 /* An action (backup_op.h) that creates the snapshot NAME from `app`. */
-must_use int fetch_app_as_snapshot(struct fetch_op *x, char *name, op_step *next);
+must_use int fetch_app_as_snapshot(struct fetch_op *x, const char *name, op_step *next);
 
 #endif

@@ -28,7 +28,7 @@ void restore_room_record_sizes(struct arena *a, const Orlop__BackupCatalog *c,
     record->n_restore_sizes = 0;
     for (size_t i = 0; i < c->n_apps; i++)
         for (size_t k = 0; k < c->apps[i]->n_uploads; k++) {
-            char *node = c->apps[i]->uploads[k]->node;
+            const char *node = c->apps[i]->uploads[k]->node;
             const uint64_t bytes = bytes_on_node(c->apps[i], node);
             Orlop__BackupRestoreSize *m = map_get(&by_node, node);
             if (!m && (m = pb_new(a, backup_restore_size))) {

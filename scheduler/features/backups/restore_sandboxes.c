@@ -19,7 +19,7 @@ static const Orlop__BackupApp *current_batch(struct operation *op) {
 
 static int record_failure(struct operation *op) {
     struct restore_sandboxes_op *x = work_of(op);
-    char *name = current_batch(op)->status->app;
+    const char *name = current_batch(op)->status->app;
     op_progress(op, "%s: failed: %s", name, op->err.text);
     if (!x->failure.code) err_say(&x->failure, -EIO, "%s is not restored: %s", name, op->err.text);
     if (strv_add(&x->failed, name) < 0) return -ENOMEM;
@@ -38,7 +38,7 @@ static int propose_snapshot(struct operation *op, size_t i, op_step *next) {
     part.nodes = &part.node;
     snap.parts = parts;
     snap.n_parts = part.n_nodes = 1;
-    manifest.name = (char *) (uintptr_t) tenant_bare(snap.app);
+    manifest.name = tenant_bare(snap.app);
     e.snap = &snap;
     e.manifest = &manifest;
     return op_propose(op, ORLOP__ENTRY__WHAT_SNAP_ADD, &e, next);

@@ -137,7 +137,6 @@ static int adopt_repository(struct operation *op) {
 }
 
 static int start_setup(struct operation *op) {
-    static char default_schedule[] = "0 3 * * *";
     struct backup_setup *x = container_of(op, struct backup_setup, op.base);
     const Orlop__BackupState *old = backups_get(&op->sched->state);
     Orlop__BackupSettings *m = ((Orlop__BackupSetupRequest *) backup_of(op)->input)->settings;
@@ -146,7 +145,7 @@ static int start_setup(struct operation *op) {
     orlop__backup_change__init(&x->change);
     x->change.settings = m;
     if (!*m->schedule)
-        m->schedule = old ? arena_strdup(&op->arena, old->settings->schedule) : default_schedule;
+        m->schedule = old ? arena_strdup(&op->arena, old->settings->schedule) : "0 3 * * *";
     if (!m->retention)
         m->retention =
             arena_copy(&op->arena, old ? &old->settings->retention->base : &retention.base);

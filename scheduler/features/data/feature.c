@@ -62,7 +62,7 @@ static void report_loss(const struct problem_sink *to, const struct state *s, Or
     char remedy[DATA_TEXT_MAX], what[DATA_TEXT_MAX], others[OTHERS_TEXT_MAX];
     const bool is_path = e.kind == DATA_KIND(BIND);
     const char *quote = is_path ? "'" : "";
-    if (svc && !is_path) e.name = (char *) (uintptr_t) tenant_bare(e.name);
+    if (svc && !is_path) e.name = tenant_bare(e.name);
     snprintf(remedy, sizeof remedy,
              "restore it from a snapshot or a complete backup, or keep the current files with "
              "`orlop data rm --node %s %s%s%s`",

@@ -151,7 +151,7 @@ static int add_snapshots_of_unused_volumes(struct data_listing *x) {
 
 /* Volumes whose node is gone have no entry that could name their standby. */
 static void add_standby_only_volumes(struct data_listing *x) {
-    static char kind[] = "volume", state[] = "standby";
+    static const char kind[] = "volume", state[] = "standby";
     const struct state *s = &x->op.sched->state;
     const char *app = x->request->app, *node = x->request->node;
     const bool for_tenant = tenant_of(app).set;
@@ -197,8 +197,6 @@ static void set_backup_of_sandbox(const struct state *s, const Orlop__Snap *snap
 
 /* A paused sandbox has no app; a snapshot holds its disk and memory. Viewers must not see its whole ID. */
 static void add_paused_sandbox(struct data_listing *x, const Orlop__Sandbox *sandbox) {
-    static char kind[] = "sandbox", paused[] = "paused", lost[] = "lost", down[] = "node down",
-                excluded[] = "its tenant has no --keep-sandboxes";
     const struct state *s = &x->op.sched->state;
     const Orlop__Snap *snap = sandbox_find_snapshot(s, sandbox->tenant, sandbox->snapshot);
     const int saved = sandbox_check_saved_disk(s, sandbox->tenant, sandbox->snapshot, NULL);
@@ -208,11 +206,11 @@ static void add_paused_sandbox(struct data_listing *x, const Orlop__Sandbox *san
     if (!m) return;
     m->name =
         backup_printf(a, "%s%s%.*s", owner, *owner ? "@" : "", SANDBOX_SHORT_ID_LEN, sandbox->id);
-    m->kind = kind;
-    m->state = saved == 0 ? paused : saved == -EHOSTDOWN ? down : lost;
+    m->kind = "sandbox";
+    m->state = saved == 0 ? "paused" : saved == -EHOSTDOWN ? "node down" : "lost";
     m->backup_known = m->size_known = true;
     if (!sandbox_tenant_keeps_files(s, sandbox->tenant))
-        m->excluded = excluded;
+        m->excluded = "its tenant has no --keep-sandboxes";
     else if (snap)
         set_backup_of_sandbox(s, snap, m);
     for (size_t i = 0; snap && i < snap->n_parts; i++) {
@@ -241,7 +239,6 @@ static void add_paused_sandboxes(struct data_listing *x) {
 
 static Orlop__DataInfo *add_nested_mount_entry(struct data_listing *x, const Orlop__DataInfo *bind,
                                                const char *path) {
-    static char kind[] = "mount", reason[] = "it is another file system below a bind mount";
     struct arena *a = &x->op.arena;
     if (x->response.n_entries >= x->data.n + LIST_MOUNTS_MAX) {
         x->response.omitted++;
@@ -250,11 +247,11 @@ static Orlop__DataInfo *add_nested_mount_entry(struct data_listing *x, const Orl
     Orlop__DataInfo *m = pb_new(a, data_info);
     if (!m) return NULL;
     m->name = backup_printf(a, "%s/%s", bind->name, path);
-    m->kind = kind;
+    m->kind = "mount";
     m->app = bind->app;
     m->node = bind->node;
     m->state = bind->state;
-    m->excluded = reason;
+    m->excluded = "it is another file system below a bind mount";
     m->backup_known = true;
     PB_LIST_ADD(a, &x->response, entries, m);
     return m;
@@ -262,7 +259,6 @@ static Orlop__DataInfo *add_nested_mount_entry(struct data_listing *x, const Orl
 
 /* The node lists the sizes in the order of the request. */
 static void on_sizes(void *ctx, struct node_call *call, const void *message) {
-    static char missing[] = "missing";
     struct data_listing *x = ctx;
     const Orlop__DataSizes *sizes = message;
     for (size_t i = 0, entry = 0, k = 0; sizes && i < x->data.n; i++) {
@@ -276,7 +272,7 @@ static void on_sizes(void *ctx, struct node_call *call, const void *message) {
             if (!m) continue;
             m->size_known = size->known;
             m->size_bytes = size->bytes;
-            if (size->missing && !e->lost && !e->diverged && !*e->excluded) m->state = missing;
+            if (size->missing && !e->lost && !e->diverged && !*e->excluded) m->state = "missing";
         }
         entry++;
     }

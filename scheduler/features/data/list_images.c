@@ -66,7 +66,6 @@ static const char *image_entry_state(const struct image_locations *all, const st
 
 static void add_image_backup(const struct state *s, const struct selected_image *image,
                              Orlop__DataInfo *m) {
-    static char excluded[] = "only earlier revisions or snapshots need it";
     const Orlop__BackupState *backups = backups_get(s);
     const Orlop__BackupImages *saved = backups ? backups->record->images : NULL;
 
@@ -75,7 +74,7 @@ static void add_image_backup(const struct state *s, const struct selected_image 
         m->backup_unix_ms = saved->time_unix_ms;
     }
     if (!(image->holders & (COVERAGE_REQUIRED_HOLDERS | COVERAGE_OPTIONAL_HOLDERS)))
-        m->excluded = excluded;
+        m->excluded = "only earlier revisions or snapshots need it";
     m->backup_known = saved || !backups || !backups->record->attempt || *m->excluded;
 }
 
@@ -83,7 +82,6 @@ static Orlop__DataInfo *describe_image_entry(const struct image_listing *x,
                                              const struct selected_image *image,
                                              const struct tracked_image *tracked,
                                              const struct node *n) {
-    static char kind[] = "image";
     const struct image_holder *h = &image->first;
     const char *owner = tenant_of(x->request->app).set ? "" : h->app->tenant;
     char label[IMAGE_LABEL_MAX], app[TENANT_FULL_MAX];
@@ -91,7 +89,7 @@ static Orlop__DataInfo *describe_image_entry(const struct image_listing *x,
     Orlop__DataInfo *m = pb_new(a, data_info);
     if (!m) return NULL;
 
-    m->kind = kind;
+    m->kind = "image";
     m->name = arena_strdup(a, image_copies_label(h->image, h->digest, label));
     if (h->kind != HOLDER_TEMPLATE) m->app = arena_strdup(a, tenant_full(owner, h->app->name, app));
     m->state = arena_strdup(a, image_entry_state(&tracked->locations, n, image->holders));

@@ -231,14 +231,13 @@ static bool flatten_without_equal_services(const Orlop__App *app, const Orlop__A
 
 static bool add_change(Orlop__AppDiff *d, struct arena *a, const char *path,
                        const struct setting *before, const struct setting *after) {
-    static char added[] = "added", removed[] = "removed", changed[] = "changed";
     if (before && after && str_eq(before->value, after->value)) return true;
     d->truncated = d->n_changes == APP_DIFF_CHANGES_MAX;
     if (d->truncated) return true;
     Orlop__AppChange *m = pb_new(a, app_change);
     if (!m) return false;
     m->path = arena_strdup(a, path);
-    m->kind = !before ? added : after ? changed : removed;
+    m->kind = !before ? "added" : after ? "changed" : "removed";
     m->redacted = (before && before->secret) || (after && after->secret);
     if (before && !m->redacted) m->before = before->value;
     if (after && !m->redacted) m->after = after->value;

@@ -74,7 +74,7 @@ static bool list_failures(const struct app *a, const struct spec *p, struct aren
                           Orlop__RevisionInfo *m) {
     size_t n = 0;
     m->failed = app_history_list_failed_services(a, p, false, arena, &m->n_failed);
-    char **causes = arena_alloc(arena, (m->n_failed + 1) * sizeof *causes);
+    const char **causes = arena_alloc(arena, (m->n_failed + 1) * sizeof *causes);
     if (!m->failed || !causes) return false;
     set_if_all_failures_superseded(p, m);
     for (size_t i = 0; i < m->n_failed; i++) {
@@ -130,7 +130,6 @@ static const Orlop__App *replaced_manifest(const struct app *a, size_t index, st
 }
 
 static bool list_revisions(const struct app *a, struct arena *arena, Orlop__AppHistory *ret) {
-    static char automatic[] = "(automatic)";
     struct spec *p;
     ret->revisions = arena_alloc(arena, (a->n_history + 1) * sizeof(void *));
     for (size_t i = 0; ret->revisions && (p = app_history_at(a, i)); i++) {
@@ -143,7 +142,7 @@ static bool list_revisions(const struct app *a, struct arena *arena, Orlop__AppH
         m->candidate = app_history_is_candidate(a, p);
         m->commit = (Orlop__Commit *) (uintptr_t) commit_at(a, i);
         if (p->cause && !add_revision_cause(p, arena, m)) return false;
-        m->user = !*p->author && p->cause >= SPEC_REVERT ? automatic : p->author;
+        m->user = !*p->author && p->cause >= SPEC_REVERT ? "(automatic)" : p->author;
         if (!list_failures(a, p, arena, m)) return false;
         ret->revisions[ret->n_revisions++] = m;
     }

@@ -90,8 +90,8 @@ void builds_choose_node(struct sched *s, struct bus_stream *stream, const Protob
         return;
     }
     Orlop__BuildNode m = ORLOP__BUILD_NODE__INIT;
-    m.name = (char *) (uintptr_t) v[chosen].name;
-    m.arch = (char *) (uintptr_t) v[chosen].arch;
+    m.name = v[chosen].name;
+    m.arch = v[chosen].arch;
     m.scheduler = v[chosen].scheduler;
     bus_respond_pb(stream, &m.base);
 }

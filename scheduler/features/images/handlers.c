@@ -21,10 +21,10 @@
 #include "scheduler/features/images/state/images.h"
 #include "tag_moves.h"
 
-static int append_unique(struct arena *a, char ***list, size_t *n, char *text) {
+static int append_unique(struct arena *a, const char ***list, size_t *n, const char *text) {
     for (size_t i = 0; i < *n; i++)
         if (str_eq((*list)[i], text)) return 0;
-    char **v = fanout_grow_array(a, *list, *n, 1);
+    const char **v = fanout_grow_array(a, *list, *n, 1);
     if (!v) return -ENOMEM;
     *list = v;
     v[(*n)++] = text;
@@ -97,7 +97,7 @@ static int merge_images(struct arena *a, struct map *seen, ProtobufCMessage *int
         if (!x) r = map_set(seen, m->images[i]->digest, m->images[i]);
         if (!x) m->images[i]->n_nodes = 0; /* ignore the node's own list */
         if (!x) x = all->images[all->n_images++] = m->images[i];
-        if (!r) r = append_unique(a, &x->nodes, &x->n_nodes, (char *) (uintptr_t) node);
+        if (!r) r = append_unique(a, &x->nodes, &x->n_nodes, node);
     }
     return r;
 }
@@ -150,7 +150,8 @@ static int add_names_and_fit_to_frame(const struct sched *s, struct arena *a,
 
 /* Appends TEXT to LIST, which must have room, unless it is a duplicate. SEEN maps each text to a
  * bit mask of the lists that contain it. */
-static int append_unseen(struct map *seen, uintptr_t bit, char **list, size_t *n, char *text) {
+static int append_unseen(struct map *seen, uintptr_t bit, const char **list, size_t *n,
+                         const char *text) {
     uintptr_t in = (uintptr_t) map_get(seen, text);
     if (in & bit) return 0;
     list[(*n)++] = text;
@@ -383,12 +384,12 @@ static int merge_usage(struct arena *a, struct map *, ProtobufCMessage *into, Pr
         if (!(all->n_nodes & (all->n_nodes - 1)))
             all->nodes = fanout_grow_array(a, all->nodes, all->n_nodes, all->n_nodes);
         if (!all->nodes) return -ENOMEM;
-        m->nodes[0]->node = (char *) (uintptr_t) node;
+        m->nodes[0]->node = node;
         all->nodes[all->n_nodes++] = m->nodes[0];
     }
     all->bytes += m->bytes;
     for (size_t i = 0; i < m->n_images; i++) {
-        m->images[i]->node = (char *) (uintptr_t) node;
+        m->images[i]->node = node;
         all->images[all->n_images++] = m->images[i];
     }
     return 0;

@@ -91,7 +91,7 @@ void image_access_grant(struct sched *s, const char *tenant, const char *digest)
     }
     char *one = mem_strdup(digest);
     if (!one) return;
-    mem_free(g->digests.v[g->next]);
+    mem_free(str_writable(g->digests.v[g->next]));
     g->digests.v[g->next] = one;
     g->next = (g->next + 1) % IMAGE_ACCESS_MAX;
 }
@@ -109,8 +109,8 @@ static void propose_tenant_tag(struct sched *s, const Orlop__Tenant *t, const ch
     Orlop__TenantTag m = ORLOP__TENANT_TAG__INIT;
     char hex[IMAGE_HEX_MAX];
     m.tenant = t->name;
-    m.name = (char *) (uintptr_t) full;
-    m.digest = (char *) (uintptr_t) digest;
+    m.name = full;
+    m.digest = digest;
     m.time_unix_ms = sched_now_ms(s);
     if (image_digest_parse(digest, hex, NULL) < 0) return;
 
@@ -184,14 +184,14 @@ static int add_imported_images(const struct state *s, const char *tenant, struct
     const Orlop__ImageName *m;
     int r = 0;
     for (size_t i = 0; !r && (m = images_next(s, &i));)
-        if (is_available_to(m, tenant)) r = map_set(ret, m->digest, m->digest);
+        if (is_available_to(m, tenant)) r = map_set(ret, m->digest, str_writable(m->digest));
     return r;
 }
 
 static int add_granted_images(const struct given *g, struct map *ret) {
     int r = 0;
     for (size_t i = 0; g && !r && i < g->digests.n; i++)
-        r = map_set(ret, g->digests.v[i], g->digests.v[i]);
+        r = map_set(ret, g->digests.v[i], str_writable(g->digests.v[i]));
     return r;
 }
 
@@ -200,7 +200,7 @@ static int add_pulled_images(const struct state *s, const Orlop__Tenant *t, stru
     int r = 0;
     for (size_t i = 0; !r && (m = tenant_tags_next(s, &i));)
         if (str_eq(m->tenant, t->name) && m->time_unix_ms >= t->created_unix_ms)
-            r = map_set(ret, m->digest, m->digest);
+            r = map_set(ret, m->digest, str_writable(m->digest));
     return r;
 }
 
@@ -235,7 +235,7 @@ static int check_image_allowed(void *ctx, const Orlop__Service *d, const char *i
                    d->name, c->tenant, image);
 }
 
-int image_access_check(const struct sched *s, const Orlop__App *app, char *const *only,
+int image_access_check(const struct sched *s, const Orlop__App *app, const char *const *only,
                        size_t n_only, struct err *why) {
     const Orlop__Tenant *t = *app->tenant ? state_tenant(&s->state, app->tenant) : NULL;
     struct check c = {.tenant = app->tenant};

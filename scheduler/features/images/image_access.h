@@ -28,8 +28,8 @@ void image_access_clear_tags(struct sched *s);
 /* Whether TENANT may run DIGEST; false for "". */
 bool image_access_has(const struct sched *s, const char *tenant, const char *digest);
 /* Call after tenants_check_images_pinned, with the same ONLY. -EPERM: APP's tenant lacks access to one of the images. */
-must_use int image_access_check(const struct sched *s, const Orlop__App *app, char *const *only,
-                                size_t n_only, struct err *why);
+must_use int image_access_check(const struct sched *s, const Orlop__App *app,
+                                const char *const *only, size_t n_only, struct err *why);
 void image_access_fini(struct sched *s);
 
 #endif

@@ -302,13 +302,13 @@ int image_copies_scan(struct image_copies *c, int64_t max_age_ms) {
 
 static void propose_record_if_changed(struct sched *s, struct tracked_image *image) {
     Orlop__LocalImage m = ORLOP__LOCAL_IMAGE__INIT;
-    char *nodes[LOCAL_IMAGE_NODES_MAX];
+    const char *nodes[LOCAL_IMAGE_NODES_MAX];
     const struct image_location *l;
     m.digest = image->digest;
     m.nodes = nodes;
     for (size_t i = 0;
          m.n_nodes < array_len(nodes) && (l = image_locations_next_copy(&image->locations, &i));)
-        nodes[m.n_nodes++] = (char *) (uintptr_t) l->node;
+        nodes[m.n_nodes++] = l->node;
 
     const Orlop__LocalImage *was = map_get(&s->state.local_images, image->digest);
     bool same = was && was->n_nodes == m.n_nodes;

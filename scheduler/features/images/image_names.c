@@ -63,9 +63,9 @@ static void propose_image_name(struct sched *s, const char *full, const char *di
         image_copies_record_now(&images_leader(s)->copies);
 
     Orlop__ImageName m = ORLOP__IMAGE_NAME__INIT;
-    m.name = (char *) (uintptr_t) full;
-    m.digest = (char *) (uintptr_t) digest;
-    m.node = (char *) (uintptr_t) node;
+    m.name = full;
+    m.digest = digest;
+    m.node = node;
     m.origin = origin;
     m.move = &move;
     propose_name_record(s, &m);
@@ -295,7 +295,7 @@ static int add_name(struct arena *a, Orlop__ImageInfo *to, const char *full) {
     const char *name = image_name_short(full);
     for (size_t i = 0; i < to->n_names; i++)
         if (str_eq(to->names[i], name)) return 0;
-    char **v = arena_alloc(a, (to->n_names + 1) * sizeof *v);
+    const char **v = arena_alloc(a, (to->n_names + 1) * sizeof *v);
     if (!v || !(v[to->n_names] = arena_strdup(a, name))) return -ENOMEM;
     if (to->n_names) memcpy(v, to->names, to->n_names * sizeof *v);
     to->names = v;
@@ -488,7 +488,7 @@ static void dispatch_request(struct sched *s, struct bus_stream *stream, const c
     }
     struct waiting *w = deferred_request_new(s, stream, method, req, kind, NULL);
     Orlop__ImageRef who = ORLOP__IMAGE_REF__INIT;
-    who.name = (char *) (uintptr_t) name;
+    who.name = name;
     if (w)
         fanout_with_callback(s, stream, NULL, ORLOP__METHOD__IMAGE_RESOLVE, &who.base, &locate_ops,
                              forward_to_located_node, w);
@@ -556,7 +556,7 @@ static bool respond_with_lost_image(struct sched *s, struct bus_stream *stream,
     if (!m || !r->known || why->code != -ENOENT) return false;
     Orlop__ImageInfo answer = ORLOP__IMAGE_INFO__INIT;
     answer.digest = m->digest;
-    answer.names = (char **) (uintptr_t) &m->name;
+    answer.names = (const char **) (uintptr_t) &m->name;
     answer.n_names = 1;
     answer.remote = true;
     answer.lost_on = m->node;
@@ -606,7 +606,7 @@ static bool resolve_from_apps(struct sched *s, struct bus_stream *stream,
     if (!digest) return respond_with_lost_image(s, stream, req, why);
     Orlop__ImageName m = ORLOP__IMAGE_NAME__INIT;
     m.name = full;
-    m.digest = (char *) (uintptr_t) digest;
+    m.digest = digest;
     m.origin = ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY; /* unknown origin: hide it from tenants */
     tag_then_dispatch(s, stream, &m, ORLOP__METHOD__IMAGE_RESOLVE, req, &again);
     return true;

@@ -29,7 +29,7 @@ static const struct bus_stream_ops no_callbacks = {0};
 
 /* Removes CLIENT's callbacks also on failure, because the search is freed before CLIENT closes. */
 static void relay_image_from_node(struct sched *s, const char *node, struct bus_stream *client,
-                                  char *digest) {
+                                  const char *digest) {
     Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
     ref.name = digest;
     bus_stream_accept(client, &no_callbacks, NULL);

@@ -17,7 +17,7 @@ struct saving {
     const Orlop__ImageSaveRequest *request;
     const char *node; /* the trusted node */
     size_t next;
-    char *name; /* the image being processed */
+    const char *name; /* the image being processed */
 };
 
 static const struct fanout_ops empty_response_ops = {.answer = &orlop__empty__descriptor};

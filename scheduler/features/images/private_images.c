@@ -6,6 +6,7 @@
 #include "bus.pb-c.h"
 #include "image_names.h"
 #include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "proto/model/tenant_image.h"
 #include "scheduler/state/policy.h"
 #include "state/images.h"
@@ -54,11 +55,11 @@ static void strip_tenant_from_name(char *stored) {
     snprintf(stored, strlen(stored) + 1, "%s", own ? own : "");
 }
 
-static size_t filter_tenant_image_names(char **names, size_t n, const char *tenant) {
+static size_t filter_tenant_image_names(const char **names, size_t n, const char *tenant) {
     size_t kept = 0;
     for (size_t i = 0; i < n; i++) {
         if (!tenant_image_is_of(names[i], tenant)) continue;
-        strip_tenant_from_name(names[i]);
+        strip_tenant_from_name(str_writable(names[i]));
         names[kept++] = names[i];
     }
     return kept;

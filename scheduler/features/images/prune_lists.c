@@ -4,11 +4,12 @@
 #include <errno.h>
 
 #include "image_names.h"
+#include "proto/base/str.h"
 #include "scheduler/fanout/fanout.h"
 #include "state/image_holders.h"
 #include "state/images.h"
 
-int prune_lists_append_digests(struct arena *a, const struct map *digests, char ***list,
+int prune_lists_append_digests(struct arena *a, const struct map *digests, const char ***list,
                                size_t *n) {
     void *digest;
     *list = fanout_grow_array(a, *list, *n, map_len(digests));
@@ -22,7 +23,8 @@ static int keep_images_tagged_on_down_nodes(struct map *keep, const struct sched
     const Orlop__ImageName *m;
     int r = 0;
     for (size_t i = 0; !r && (m = images_next(&s->state, &i));)
-        if (image_names_node_is_unavailable(s, m)) r = map_set(keep, m->digest, m->digest);
+        if (image_names_node_is_unavailable(s, m))
+            r = map_set(keep, m->digest, str_writable(m->digest));
     return r;
 }
 
@@ -72,7 +74,8 @@ int prune_lists_add(struct arena *a, struct sched *s, Orlop__ImagePruneRequest *
     int r = 0;
 
     /* First the images that stay even on a full disk. */
-    for (size_t i = 0; !r && i < q->n_keep; i++) r = map_set(&keep, q->keep[i], q->keep[i]);
+    for (size_t i = 0; !r && i < q->n_keep; i++)
+        r = map_set(&keep, q->keep[i], str_writable(q->keep[i]));
     if (!r)
         r = image_holders_visit(&s->state, HOLDERS_ALL & ~HOLDER_OLD_REVISION,
                                 image_holders_add_digest, &keep);

@@ -10,7 +10,7 @@
 must_use int prune_lists_add(struct arena *a, struct sched *s, Orlop__ImagePruneRequest *q);
 
 /* Appends the values of the map DIGESTS to *LIST. -ENOMEM. */
-must_use int prune_lists_append_digests(struct arena *a, const struct map *digests, char ***list,
-                                        size_t *n);
+must_use int prune_lists_append_digests(struct arena *a, const struct map *digests,
+                                        const char ***list, size_t *n);
 
 #endif

@@ -52,22 +52,20 @@ static struct tag_record find_tag_record(const struct sched *s, struct tag_key t
 
 bool tag_moves_next(struct sched *s, struct tag_key tag, const char *digest, const char *app,
                     Orlop__TagMove *ret) {
-    static char no_app[] = "-";
     const struct tag_record was = find_tag_record(s, tag);
     const bool moved = !str_eq(was.digest, digest);
     orlop__tag_move__init(ret);
     if (was.move) *ret = *was.move;
 
     if (*app) {
-        if (moved)
-            ret->app = check_is_name(app, CHECK_NAME_MAX) ? (char *) (uintptr_t) app : no_app;
+        if (moved) ret->app = check_is_name(app, CHECK_NAME_MAX) ? app : "-";
         return moved;
     }
 
     /* An explicit pull also counts if a deployment has already fetched the same image. */
     if (!moved && !*ret->app) return false;
     orlop__tag_move__init(ret);
-    ret->explicit_digest = (char *) (uintptr_t) digest;
+    ret->explicit_digest = digest;
     ret->explicit_unix_ms = sched_now_ms(s);
     return true;
 }

@@ -19,13 +19,12 @@ static bool is_single_certificate(const ProtobufCBinaryData *pem) {
 
 static char *describe_user_cert_problem(struct describe *d, const struct service *svc,
                                         Orlop__RouteInfo *m) {
-    static char given[] = "given";
     char at[ROUTE_CERT_TIME_MAX];
     struct site_times t;
     struct err why = {0};
     int64_t now_s = clock_unix_ms() / 1000;
     const Orlop__Content *c = spec_secret(svc->app->spec, m->route->certificate);
-    m->certificate = given;
+    m->certificate = "given";
     if (!c || route_cert_inspect(c->data.data, c->data.len, m->route->host, &t, &why) < 0)
         return describe_printf(d, "its certificate cannot be read: %s", why.text);
     m->expires_unix_s = t.until_s;
@@ -61,7 +60,7 @@ static const char *describe_acme_order_blocker(struct describe *d, const char *h
 }
 
 static char *describe_acme_cert_problem(struct describe *d, const char *host, Orlop__RouteInfo *m) {
-    static char acme[] = "acme", self_signed[] = "self-signed", none[] = "none";
+    static const char acme[] = "acme", self_signed[] = "self-signed", none[] = "none";
     char at[ROUTE_CERT_TIME_MAX];
     const Orlop__StoredCertificate *c = ingress_certificate(d->s, host);
     const char *state = "it has no certificate", *obstacle = describe_acme_order_blocker(d, host);

@@ -45,7 +45,7 @@ static int add_route_status_notes(struct describe *d, const struct service *svc,
     if (route_change_is_unacked(d, svc)) out->settled = false;
     if (detailed && !describe_routes(d, svc, &l)) return -ENOMEM;
     if (!l.n) return 0;
-    char **all = arena_alloc(&d->arena, (out->n_notes + l.n) * sizeof *all);
+    const char **all = arena_alloc(&d->arena, (out->n_notes + l.n) * sizeof *all);
     if (!all) return -ENOMEM;
     memcpy(all, out->notes, out->n_notes * sizeof *all);
     memcpy(all + out->n_notes, l.v, l.n * sizeof *all);
@@ -85,7 +85,7 @@ static int report_route_problems(const struct problem_sink *to, struct describe 
     struct finding f = {
         .kind = PROBLEM_ROUTE_UNAVAILABLE, .service = svc, .delay_ms = PROBLEM_STARTUP_MS};
     bool has_proxies = ingress_settings(d->s)->routing->n_nodes > 0;
-    char *broken = NULL, *expiring = NULL;
+    const char *broken = NULL, *expiring = NULL;
     for (size_t i = 0; i < def->n_routes; i++) {
         const Orlop__Route *route = def->routes[i];
         if (route->of_labels && !has_proxies) continue; /* Traefik may be serving it */
@@ -148,12 +148,12 @@ static void report_proxy_problem(const struct problem_sink *to, struct describe 
 
 /* The apps keep working without these routes, so their failure is only a warning. */
 static void report_own_route_problems(const struct problem_sink *to, struct describe *d) {
-    char *broken = NULL, *expiring = NULL;
+    const char *broken = NULL, *expiring = NULL;
     for (enum own_route kind = 0; kind < OWN_ROUTES; kind++) {
         if (!*own_host(ingress_settings(d->s)->routing, kind)) continue;
         const Orlop__RouteInfo *m = describe_own_route(d, kind);
         if (!m || !*m->trouble) continue;
-        char **list = str_starts(m->trouble, ROUTE_EXPIRY_TEXT) ? &expiring : &broken;
+        const char **list = str_starts(m->trouble, ROUTE_EXPIRY_TEXT) ? &expiring : &broken;
         *list = route_join_faults(d, *list, describe_printf(d, "%s: %s", m->url, m->trouble));
     }
 

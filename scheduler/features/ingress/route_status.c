@@ -60,7 +60,7 @@ static uint32_t count_serving(const struct service *svc) {
     return n;
 }
 
-char *route_join_faults(struct describe *d, char *first, char *second) {
+const char *route_join_faults(struct describe *d, const char *first, const char *second) {
     return first && second ? describe_printf(d, "%s; %s", first, second) : first ? first : second;
 }
 
@@ -89,7 +89,7 @@ static bool proxy_reaches_no_replica(const struct service *svc, const struct nod
 }
 
 /* Why requests do not reach the replicas that are ready; NULL: no obstacle is known. */
-static char *backend_trouble(struct describe *d, const struct service *svc, uint32_t port) {
+static const char *backend_trouble(struct describe *d, const struct service *svc, uint32_t port) {
     const Orlop__Routing *r = ingress_settings(d->s)->routing;
     char *link = NULL;
     for (size_t i = 0; d->s->links && !link && i < r->n_nodes; i++) {
@@ -145,7 +145,8 @@ static char *describe_target(struct describe *d, const char *url, const Orlop__R
 }
 
 /* Returns why the route cannot be served at all, or NULL. */
-static char *route_trouble(struct describe *d, const struct service *svc, const Orlop__Route *r) {
+static const char *route_trouble(struct describe *d, const struct service *svc,
+                                 const Orlop__Route *r) {
     const char *tenant = svc->app->spec->app->tenant;
     if (!routes_tenant_may_use_host(d->s, tenant, r->host))
         return describe_printf(d, "tenant %s may no longer use that host name", tenant);
@@ -169,23 +170,24 @@ static char *url_of(struct describe *d, const Orlop__Route *r) {
 
 Orlop__RouteInfo *describe_route(struct describe *d, const struct service *svc,
                                  const Orlop__Route *r, uint32_t serving) {
-    static char nobody[] = "no container of the service is ready: requests get 503";
     Orlop__RouteInfo *m = pb_new(&d->arena, route_info);
     if (!m) return NULL;
-    m->app = (char *) (uintptr_t) tenant_bare(svc->app->name);
+    m->app = tenant_bare(svc->app->name);
     m->service = svc->name;
     if (!(m->route = without_options(d, r))) return NULL;
     m->serving = serving;
     m->url = url_of(d, r);
     char *tls = certificate_status(d, svc, m);
-    char *trouble = route_trouble(d, svc, r);
+    const char *trouble = route_trouble(d, svc, r);
     if (!ingress_settings(d->s)->routing->n_nodes) tls = NULL; /* no certificate is needed yet */
     /* An expiry comes last, because it is the only fault with which the route works. */
     if (tls && !str_starts(tls, ROUTE_EXPIRY_TEXT))
         trouble = route_join_faults(d, trouble, steal_ptr(&tls));
     if (route_needs_containers(r))
         trouble =
-            route_join_faults(d, trouble, serving ? backend_trouble(d, svc, r->port) : nobody);
+            route_join_faults(d, trouble,
+                              serving ? backend_trouble(d, svc, r->port)
+                                      : "no container of the service is ready: requests get 503");
     trouble = route_join_faults(d, trouble, tls);
     if (trouble) m->trouble = trouble;
     return d->arena.exhausted ? NULL : m;
@@ -211,7 +213,7 @@ Orlop__RouteInfo *describe_own_route(struct describe *d, enum own_route kind) {
     m->service = names[kind];
     if (!(m->route = own_route_new(d->s, kind, &d->arena))) return NULL;
     m->url = url_of(d, m->route);
-    char *trouble = own_route_trouble(d, &m->serving);
+    const char *trouble = own_route_trouble(d, &m->serving);
     trouble = route_join_faults(d, trouble, certificate_status(d, NULL, m));
     if (trouble) m->trouble = trouble;
     return d->arena.exhausted ? NULL : m;
@@ -301,7 +303,7 @@ static bool list_proxies(struct describe *d, Orlop__RouteListAnswer *m) {
         if (!p) return false;
         orlop__proxy_info__init(p);
         p->node = m->routing->nodes[i];
-        if (trouble) p->trouble = (char *) (uintptr_t) trouble;
+        if (trouble) p->trouble = trouble;
     }
     return m->proxies != NULL;
 }

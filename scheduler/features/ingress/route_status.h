@@ -22,7 +22,7 @@ static inline bool route_needs_containers(const Orlop__Route *r) {
 }
 
 /* Joins two messages, either of which may be NULL. */
-char *route_join_faults(struct describe *d, char *first, char *second);
+const char *route_join_faults(struct describe *d, const char *first, const char *second);
 /* What is wrong with the proxy of a route node, or NULL. */
 const char *describe_proxy_trouble(struct describe *d, const char *node);
 /* SERVING is the number of replicas that receive requests. NULL: out of memory. */

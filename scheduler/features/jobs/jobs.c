@@ -63,12 +63,12 @@ Orlop__JobRun *describe_run(struct describe *d, const struct service *run) {
     Orlop__JobRun *m = pb_new(&d->arena, job_run);
     if (!m) return NULL;
     if (job) (void) jobs_schedule(job, &when); /* UTC if the service no longer has a schedule */
-    m->name = (char *) (uintptr_t) jobs_container_name(run);
+    m->name = jobs_container_name(run);
     m->number = of->run;
     m->for_unix_ms = of->for_unix_s * 1000;
     m->due = arena_strdup(&d->arena,
                           of->for_unix_s ? zone_format(&when.zone, of->for_unix_s, at) : "by hand");
-    m->state = (char *) (uintptr_t) state_of(run);
+    m->state = state_of(run);
     m->detail = detail_of(d, run);
     if (t && t->node) m->node = t->node->name;
     if (t) m->started_unix_ms = t->status.started_unix_ms;
@@ -80,14 +80,13 @@ static Orlop__JobInfo *describe_job_runs(struct describe *d, const struct servic
                                          const struct runs *all) {
     const Orlop__Schedule *def = jobs_schedule(job, NULL);
     const struct runs runs = jobs_runs_of(all, job->name);
-    static char utc[] = "UTC";
     char at[ZONE_TEXT_MAX];
     Orlop__JobInfo *m = pb_new(&d->arena, job_info);
     if (!m) return NULL;
-    m->app = (char *) (uintptr_t) tenant_bare(job->app->name);
+    m->app = tenant_bare(job->app->name);
     m->service = job->name;
     m->schedule = def->text;
-    m->timezone = def->zone ? def->zone->name : utc;
+    m->timezone = def->zone ? def->zone->name : "UTC";
     m->stopped = job->job.stopped;
     m->next_unix_ms = next_run_time(job, at) * 1000;
     m->next = arena_strdup(&d->arena, at);

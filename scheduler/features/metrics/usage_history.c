@@ -18,7 +18,7 @@ struct history_call {
     const Orlop__UsageHistoryRequest *request;
     Orlop__UsageHistoryRequest of_nodes;
     struct series sums;
-    char *silent[HISTORY_SILENT_MAX];
+    const char *silent[HISTORY_SILENT_MAX];
     size_t n_silent;
 };
 

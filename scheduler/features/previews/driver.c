@@ -103,7 +103,7 @@ static int propose_progress(struct preview_job *j, const char *state) {
     Orlop__PreviewProgress e = ORLOP__PREVIEW_PROGRESS__INIT;
     e.app = j->app;
     e.created_unix_ms = j->created_unix_ms;
-    e.state = (char *) (uintptr_t) state;
+    e.state = state;
     return op_propose(&j->op, ORLOP__ENTRY__WHAT_PREVIEW_PROGRESS, &e, after_progress);
 }
 

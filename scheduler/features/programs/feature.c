@@ -47,7 +47,7 @@ static void on_response(void *ctx, struct node_call *, const void *message) {
     }
 }
 
-static void ask_node(struct sched *s, struct check *k, char *feature) {
+static void ask_node(struct sched *s, struct check *k, const char *feature) {
     static const struct node_call_ops ops = {.type = &orlop__programs_response__descriptor,
                                              .decode_bytes = RESPONSE_BYTES,
                                              .response = on_response};

@@ -164,7 +164,7 @@ int guest_call_start(struct sched *s, const struct task *t, const struct guest_r
     *c = (struct guest_call){.sched = s, .fd = -1, .done = done, .ctx = ctx, .handle = handle};
     buf_init(&c->request, TEXT_MAX);
     buf_init(&c->response, RESPONSE_MAX);
-    forward.task = (char *) (uintptr_t) t->id;
+    forward.task = t->id;
     forward.port = SANDBOX_DAEMON_PORT;
     int r = prepare_request(c, q);
     if (r == 0)

@@ -195,7 +195,7 @@ void api__sandbox_timeout(struct sched *s, struct bus_stream *stream, const Prot
 
 /* --- network --- */
 
-static bool is_same_list(char *const *a, size_t n_a, char *const *b, size_t n_b) {
+static bool is_same_list(const char *const *a, size_t n_a, const char *const *b, size_t n_b) {
     for (size_t i = 0; n_a == n_b && i < n_a; i++)
         if (!str_eq(a[i], b[i])) return false;
     return n_a == n_b;

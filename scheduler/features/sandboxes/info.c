@@ -8,7 +8,7 @@
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "warm.h"
 
-static char unavailable[] = "unavailable";
+static const char unavailable[] = "unavailable";
 
 static void set_paused_info(struct arena *a, const struct state *s, const Orlop__Sandbox *m,
                             Orlop__SandboxInfo *info) {
@@ -21,7 +21,6 @@ static void set_paused_info(struct arena *a, const struct state *s, const Orlop_
 
 static void set_running_info(struct arena *a, const struct state *s, const Orlop__Sandbox *m,
                              Orlop__SandboxInfo *info) {
-    static char restarted[] = "its micro-VM has crashed, or its node has restarted";
     const struct task *t = sandbox_task(s, m);
     struct err why = {0};
     info->app = m->app;
@@ -33,7 +32,8 @@ static void set_running_info(struct arena *a, const struct state *s, const Orlop
     if (t && t->node) info->node = t->node->name;
     if (t && m->phase == SANDBOX_STARTING) info->reason = t->status.reason;
     if (t && *t->more->not_resumed) info->memory_lost = t->more->not_resumed;
-    if (t && (t->status.restarts || t->older)) info->memory_lost = restarted;
+    if (t && (t->status.restarts || t->older))
+        info->memory_lost = "its micro-VM has crashed, or its node has restarted";
     if (m->phase != SANDBOX_RUNNING || lifecycle_running_task(s, m, &why)) return;
     info->state = unavailable;
     info->reason = arena_strdup(a, why.text);
@@ -94,7 +94,7 @@ Orlop__SandboxTemplateInfo *sandbox_template_info(struct arena *a, const struct 
     info->ready = t->program->ready;
     info->share_memory = t->program->share_memory;
     info->source = t->source;
-    info->tags = (char **) (uintptr_t) sandbox_template_tags(t, &info->n_tags);
+    info->tags = (const char **) (uintptr_t) sandbox_template_tags(t, &info->n_tags);
     info->memory = arena_strdup(a, memory_of_template(s, t));
     info->warm_error = t->warm_error;
     info->copies = sandbox_count_copies(s, sandbox_find_snapshot(s, t->tenant, t->snapshot));

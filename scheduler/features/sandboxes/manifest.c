@@ -165,7 +165,7 @@ static char *encode_guest_settings(struct arena *a, const Orlop__Sandbox *m) {
 }
 
 static bool add_guest_settings(struct arena *a, const Orlop__Sandbox *m, Orlop__App *app) {
-    static char name[] = "settings", target[] = SANDBOX_SETTINGS;
+    static const char name[] = "settings", target[] = SANDBOX_SETTINGS;
     uint8_t hash[SHA256_DIGEST_LENGTH];
     char digest[sizeof "sha256:" + 2 * sizeof hash] = "sha256:";
     Orlop__Content *content = pb_new(a, content);

@@ -33,11 +33,10 @@ Orlop__SandboxTemplate *plan_edit_template(struct sandbox_plan *p,
     return p->change.template_ = &p->template;
 }
 
-char *plan_strdup(struct sandbox_plan *p, const char *text) {
-    static char none[] = "";
+const char *plan_strdup(struct sandbox_plan *p, const char *text) {
     char *copy = arena_strdup(p->arena, text);
     if (copy) str_make_printable(copy, ""); /* truncated UTF-8 could not be stored */
-    return copy ? copy : none;
+    return copy ? copy : "";
 }
 
 void run_make_id(const Orlop__RequestId *request, char ret[static SANDBOX_ID_LEN + 1]) {
@@ -52,7 +51,7 @@ void run_make_id(const Orlop__RequestId *request, char ret[static SANDBOX_ID_LEN
     hex_encode(hash, SANDBOX_ID_LEN / 2, ret);
 }
 
-static char *make_token(struct sandbox_plan *p) {
+static const char *make_token(struct sandbox_plan *p) {
     char token[2 * SANDBOX_ID_LEN + 1];
     run_make_id(NULL, token);
     run_make_id(NULL, token + SANDBOX_ID_LEN);
@@ -60,7 +59,7 @@ static char *make_token(struct sandbox_plan *p) {
 }
 
 Orlop__Sandbox *run_plan_sandbox_of(struct sandbox_plan *p, const Orlop__SandboxTemplate *t,
-                                    char *id) {
+                                    const char *id) {
     Orlop__Sandbox *m = plan_edit_sandbox(p, &(Orlop__Sandbox) ORLOP__SANDBOX__INIT);
     m->id = id;
     m->tenant = t->tenant;

@@ -25,7 +25,7 @@ void plan_init_sandbox(struct sandbox_plan *p, const struct state *s, struct are
 Orlop__Sandbox *plan_edit_sandbox(struct sandbox_plan *p, const Orlop__Sandbox *m);
 Orlop__SandboxTemplate *plan_edit_template(struct sandbox_plan *p, const Orlop__SandboxTemplate *t);
 /* A copy of TEXT, or "" if the arena is exhausted. */
-char *plan_strdup(struct sandbox_plan *p, const char *text);
+const char *plan_strdup(struct sandbox_plan *p, const char *text);
 
 /* Where a run gets its files. */
 struct run_origin {
@@ -46,7 +46,7 @@ void run_plan_pause(struct sandbox_plan *p, const Orlop__Sandbox *m, bool with_m
 
 /* Makes P plan a new sandbox with the program of T, and returns it. */
 Orlop__Sandbox *run_plan_sandbox_of(struct sandbox_plan *p, const Orlop__SandboxTemplate *t,
-                                    char *id);
+                                    const char *id);
 
 /* Writes SANDBOX_ID_LEN random hexadecimal digits, or those that REQUEST (may be NULL) determines. */
 void run_make_id(const Orlop__RequestId *request, char ret[static SANDBOX_ID_LEN + 1]);

@@ -35,7 +35,7 @@ static int respond_with_template(struct sandbox_request *r, struct sandbox_plan 
 
 /* --- names and tags --- */
 
-static int add_tag(struct sandbox_plan *p, char *tag, struct err *why) {
+static int add_tag(struct sandbox_plan *p, const char *tag, struct err *why) {
     Orlop__SandboxTemplate *t = &p->template;
     if (!check_is_name(tag, NAME_LEN_MAX))
         return err_say(why, -EINVAL, "invalid tag '%.64s': use at most %d letters, digits and _.-",
@@ -48,18 +48,18 @@ static int add_tag(struct sandbox_plan *p, char *tag, struct err *why) {
     return 0;
 }
 
-static int add_tags(struct sandbox_plan *p, char *const *tags, size_t n, struct err *why) {
+static int add_tags(struct sandbox_plan *p, const char *const *tags, size_t n, struct err *why) {
     int r = 0;
     for (size_t i = 0; !r && i < n; i++) r = add_tag(p, tags[i], why);
     return r;
 }
 
 /* NAME may have a tag. */
-static int plan_new_template(struct sandbox_request *r, struct sandbox_plan *p, char *tenant,
+static int plan_new_template(struct sandbox_request *r, struct sandbox_plan *p, const char *tenant,
                              const char *name, bool temporary, struct err *why) {
     Orlop__SandboxTemplate *t =
         plan_edit_template(p, &(Orlop__SandboxTemplate) ORLOP__SANDBOX_TEMPLATE__INIT);
-    char *tag = plan_strdup(p, name);
+    char *tag = str_writable(plan_strdup(p, name));
     t->id = r->id;
     t->tenant = tenant;
     t->name = strsep(&tag, ":");
@@ -178,7 +178,8 @@ void api__sandbox_snapshot(struct sched *s, struct bus_stream *stream,
 
 /* A complete template with NAME, and one of the N TAGS unless that is 0; or NULL. */
 static const Orlop__SandboxTemplate *find_by_name(const struct state *s, const char *tenant,
-                                                  const char *name, char *const *tags, size_t n) {
+                                                  const char *name, const char *const *tags,
+                                                  size_t n) {
     map_each_while (*name, const Orlop__SandboxTemplate, t, &s->sandbox_templates) {
         if (t->capturing || !str_eq(t->name, name) || !str_eq(t->tenant, tenant)) continue;
         if (!n) return t;
@@ -220,7 +221,7 @@ static int decide_tag_removal(struct sandbox_request *r, struct sandbox_plan *p,
     if (!t) return DECIDED_RESPOND;
 
     size_t n;
-    char *const *tags = sandbox_template_tags(t, &n);
+    const char *const *tags = sandbox_template_tags(t, &n);
     Orlop__SandboxTemplate *next = plan_edit_template(p, t);
     next->tags = NULL;
     next->n_tags = 0;
@@ -238,7 +239,7 @@ static int decide_tags(struct sandbox_request *r, struct sandbox_plan *p, struct
     if (!t) return -ENOENT;
 
     size_t n;
-    char *const *tags = sandbox_template_tags(t, &n);
+    const char *const *tags = sandbox_template_tags(t, &n);
     Orlop__SandboxTemplate *next = plan_edit_template(p, t);
     next->tags = NULL;
     next->n_tags = 0;

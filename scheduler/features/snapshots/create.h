@@ -16,7 +16,7 @@ typedef void create_failed_fn(struct snapshots *x, const char *app, const char *
 
 struct create_order {
     const struct app *app;
-    char *const *services; /* as for selection_make */
+    const char *const *services; /* as for selection_make */
     size_t n_services;
     uint32_t slot;
     unsigned select;  /* SELECT_* */

@@ -159,7 +159,7 @@ static int adapt_part_to_deployed_app(struct arrival_row *w, Orlop__SnapPlace *p
     return 0;
 }
 
-static int adapt_parts(struct arrival_row *w, char **node, struct err *why) {
+static int adapt_parts(struct arrival_row *w, const char **node, struct err *why) {
     const Orlop__Snap *from = w->content->snap;
     for (size_t i = 0; i < from->n_parts; i++) {
         Orlop__SnapPart *p = arena_copy(w->arena, &from->parts[i]->base);
@@ -241,7 +241,7 @@ static const struct node *choose_import_node(const struct arrival_row *w) {
 /* FULL is the name of the app with its tenant. */
 static int make_import_entry(struct arrival_row w, const char *full,
                              const Orlop__SnapImportRequest *q, Orlop__EntrySnapAdd *ret,
-                             char **ret_node, struct err *why) {
+                             const char **ret_node, struct err *why) {
     struct arena *a = w.arena;
     const Orlop__SnapFileContent *c = w.content;
     if (c->key.len && *q->tenant && !tenant_same(full, c->snap->app)) /* another tenant's data */
@@ -252,7 +252,7 @@ static int make_import_entry(struct arrival_row w, const char *full,
         return err_say(why, -ENOENT,
                        "the file has only the data of app %s; deploy the app with `orlop up` first",
                        tenant_bare(full));
-    char **node = arena_copy_words(a, &n->name, 1);
+    const char **node = arena_copy_words(a, (const char *[]){n->name}, 1);
     if (!w.row || !node) return err_set(why, -ENOMEM, "snapshot");
     w.row->name = arena_strdup(a, *q->name ? q->name : c->snap->name);
     w.row->app = arena_strdup(a, full);
@@ -270,7 +270,7 @@ static int make_import_entry(struct arrival_row w, const char *full,
 
 int snap_file_build_import_entry(struct arena *a, const struct state *s,
                                  const Orlop__SnapImportRequest *q, const Orlop__SnapFileContent *c,
-                                 Orlop__EntrySnapAdd *ret, char **ret_node, struct err *why) {
+                                 Orlop__EntrySnapAdd *ret, const char **ret_node, struct err *why) {
     char full[TENANT_FULL_MAX];
     const struct app *app = state_app(s, tenant_full(q->tenant, tenant_bare(c->snap->app), full));
     struct arrival_row w = {a, app, c, pb_new(a, snap), NULL};

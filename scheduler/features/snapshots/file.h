@@ -22,6 +22,6 @@ must_use int snap_file_open_header(struct arena *a, const struct state *s, struc
 must_use int snap_file_build_import_entry(struct arena *a, const struct state *s,
                                           const Orlop__SnapImportRequest *q,
                                           const Orlop__SnapFileContent *c, Orlop__EntrySnapAdd *ret,
-                                          char **ret_node, struct err *why);
+                                          const char **ret_node, struct err *why);
 
 #endif

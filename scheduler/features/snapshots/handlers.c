@@ -39,7 +39,7 @@ uint64_t snapshots_new_swap_id(void) {
 void api__snapshot_create(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__SnapCreateRequest *r = (const void *) req;
     struct err why = {0};
-    char *service;
+    const char *service;
     struct create_order o = {
         .services = &service, .name = r->name, .id = id_of_request(r->request), .stream = stream};
     int e = o.id ? selection_resolve_subject(&s->state, r->app, r->subject, &o.app, &service,
@@ -216,7 +216,7 @@ static int plan_clone(struct arena *a, const struct state *s, const Orlop__AppCl
 /* R is an AppCloneRequest or a ServiceMoveRequest for APP. A retried request gets its stored
  * response and is not planned again. */
 static void begin_clone_or_move(struct sched *s, struct bus_stream *stream,
-                                const ProtobufCMessage *r, Orlop__RequestId *id, char *app) {
+                                const ProtobufCMessage *r, Orlop__RequestId *id, const char *app) {
     static const Orlop__WriteAnswer nothing_done = ORLOP__WRITE_ANSWER__INIT;
     Orlop__SwapBeginRequest begin = ORLOP__SWAP_BEGIN_REQUEST__INIT;
     Orlop__Swap bare = ORLOP__SWAP__INIT;
@@ -262,11 +262,10 @@ void api__swap_status(struct sched *s, struct bus_stream *stream, const Protobuf
     if (w) {
         shown = *w;
         shown.n_fills = 0;
-        shown.app = (char *) (uintptr_t) tenant_bare(w->app);
-        shown.manifest = shown.before =
-            (char *) (uintptr_t) protobuf_c_empty_string; /* derived from secrets */
+        shown.app = tenant_bare(w->app);
+        shown.manifest = shown.before = protobuf_c_empty_string; /* derived from secrets */
         answer.swap = &shown;
-        answer.waiting = (char *) (uintptr_t) swapper_wait_reason(snapshots_of(s), r->app);
+        answer.waiting = swapper_wait_reason(snapshots_of(s), r->app);
         answer.blocker = blocker_of_swap(&d, r->app);
         rollback_report_resumes(&d.arena, &s->state, w, &answer);
     }

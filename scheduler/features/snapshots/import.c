@@ -22,7 +22,7 @@ struct snap_import {
     const Orlop__SnapImportRequest *request; /* until the transfer has started */
     Orlop__EntrySnapAdd entry;
     char key[TENANT_FULL_MAX];
-    char *node;
+    const char *node;
     struct bus_stream *pack; /* stream to the receiving node; NULL: closed */
     struct buf waiting;
     bool foreign, ended;

@@ -86,7 +86,7 @@ static int add_source_to_capture(struct precopy *m, const Orlop__SwapFill *f, st
     q->app = m->swap->app;
     q->at_rest = m->swap->phase == ORLOP__SWAP__PHASE__STOPPING;
     p->place = f->place;
-    p->place->file = (char *) (uintptr_t) ""; /* pointed into the previous round's arena */
+    p->place->file = ""; /* pointed into the previous round's arena */
     p->task = arena_strdup(&c->arena, task);
     PB_LIST_ADD(&c->arena, q, places, p);
     if (c->arena.exhausted) sched_die("out of memory");
@@ -96,11 +96,10 @@ static int add_source_to_capture(struct precopy *m, const Orlop__SwapFill *f, st
 /* Parts are matched to fills by their place pointer. A directory that does not exist yields no
  * part, so nothing is transferred for it. */
 static void set_captured_trees_on_fills(struct precopy *m) {
-    static char none[] = "";
     for (size_t i = 0; i + 1 < m->swap->n_fills; i += 2) {
         const Orlop__SwapFill *from = m->swap->fills[i];
         Orlop__SwapFill *to = m->swap->fills[i + 1];
-        to->tree = to->place->file = none;
+        to->tree = to->place->file = "";
         to->n_from = to->made.len = 0;
         for (size_t k = 0; k < m->choice.snap.n_parts; k++) {
             const Orlop__SnapPart *p = m->choice.snap.parts[k];

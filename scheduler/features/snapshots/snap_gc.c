@@ -121,7 +121,7 @@ struct roots {
     struct map seen;    /* "<tenant>@<tree>" */
 };
 
-static int add_root(struct roots *o, const char *app, char *tree) {
+static int add_root(struct roots *o, const char *app, const char *tree) {
     char key[TENANT_FULL_MAX];
     if (map_get(&o->seen, tenant_beside(app, tree, key))) return 0;
     if (map_set(&o->seen, key, o) < 0) return -ENOMEM;

@@ -72,7 +72,7 @@ static void take_scheduled_snapshot(struct snapshots *x, const struct app *a,
                                     const char *key) {
     /* After a clock correction a scheduled time can recur. last_id keeps the ID unique. */
     const uint64_t id_parts[] = {str_hash(key, strlen(key)), (uint64_t) e->moment_s, e->last_id};
-    auto_free char **services = mem_array(a->spec->app->n_services, sizeof *services);
+    auto_free const char **services = mem_array(a->spec->app->n_services, sizeof *services);
     struct create_order o = {.app = a,
                              .services = services,
                              .name = "",

@@ -27,7 +27,7 @@ struct tree_transfer {
     struct err failure;               /* the most recent error */
 
     /* The current round: */
-    char *source;
+    const char *source;
     Orlop__PackOrder order;
     uint8_t ticket[TRANSFER_TICKET_BYTES];
     struct node_call *sender, *receiver;
@@ -93,9 +93,8 @@ static int start_transfer_from_source(struct tree_transfer *b) {
         if (k == b->order.n_trees ||
             t->bytes > b->order.most_bytes[k]) /* a node may under-report a shared tree */
             b->order.most_bytes[k] = t->bytes;
-        if (k == b->order.n_trees)
-            b->order.trees[b->order.n_trees++] = (char *) (uintptr_t) t->tree;
-        b->order.bases[k] = (char *) (uintptr_t) t->base;
+        if (k == b->order.n_trees) b->order.trees[b->order.n_trees++] = t->tree;
+        b->order.bases[k] = t->base;
     }
     b->order.n_bases = b->o.as_patches ? b->order.n_trees : 0;
     b->order.n_most_bytes = b->order.n_trees;

@@ -11,8 +11,8 @@
 struct tree_transfer;
 
 struct tree_transfer_item {
-    const char *tree;  /* hash of the file tree; "": nothing */
-    char *const *from; /* nodes that have it */
+    const char *tree;        /* hash of the file tree; "": nothing */
+    const char *const *from; /* nodes that have it */
     size_t n_from;
     uint64_t bytes;   /* recorded size; a larger tree is rejected */
     const char *base; /* an earlier version that both nodes probably have, or NULL */

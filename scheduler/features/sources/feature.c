@@ -22,7 +22,7 @@
 #include "state/sources.h"
 
 /* Repeating `source add` must not change the values of a running app, so only a new source gets the new default. */
-static char *default_sops_values(const struct state *s, const char *app) {
+static const char *default_sops_values(const struct state *s, const char *app) {
     static char compose[] = SOURCE_SOPS_COMPOSE;
     const Orlop__StoredSource *old = sources_find(s, app);
     return old ? old->settings->sops_values : compose;

@@ -103,7 +103,7 @@ static int write_job_to_memfd(const Orlop__SourceJob *m) {
 
 static int spawn_worker(struct source_job *j, const Orlop__SourceJob *m, struct err *err) {
     char path[PROGRAM_PATH_MAX];
-    char *argv[] = {(char[]){"orlop"}, (char[]){"source"}, (char[]){"--as-worker"}, NULL};
+    const char *argv[] = {(char[]){"orlop"}, (char[]){"source"}, (char[]){"--as-worker"}, NULL};
     int r = program_find(argv[0], "../../bin", path, err);
     if (r < 0) return r;
     auto_fd int input = write_job_to_memfd(m);
@@ -139,8 +139,8 @@ static int start_worker(struct source_job *j, const struct source_job_options *o
     if (o->full_ref) {
         if (!socket || !source_age_keys(&j->sched->state, app, &keys))
             return err_say(err, -ENOMEM, "out of memory");
-        m.full_ref = (char *) (uintptr_t) o->full_ref;
-        m.only_commit = (char *) (uintptr_t) o->approved;
+        m.full_ref = o->full_ref;
+        m.only_commit = o->approved;
         m.sha256 = strlen(o->head) == 64;
         m.promotion = (void *) (uintptr_t) o->promotion;
         m.dry_run = o->dry_run;
@@ -173,19 +173,18 @@ static Orlop__SourceResult *read_result(int output, struct arena *a) {
 }
 
 Orlop__SourceRun *source_job_progress(const struct source_job *j, struct arena *a) {
-    static char running[] = "running";
     const Orlop__SourceResult *result = read_result(j->output, a);
     const Orlop__SourceRun *written = result ? result->run : NULL;
     Orlop__SourceRun *run = pb_new(a, source_run);
     if (!run) return NULL;
-    run->result = running;
+    run->result = "running";
     run->time_unix_ms = j->started_unix_ms;
     if (!written) return run;
 
     /* A read during the worker's write can mix two versions of the log, and split a character. */
     run->commit = written->commit;
     run->log = written->log;
-    if (*run->log) str_make_printable(run->log, "\n\t");
+    if (*run->log) str_make_printable(str_writable(run->log), "\n\t");
     return run;
 }
 

@@ -169,7 +169,7 @@ static struct watch *current_watch(const struct sched *s, const Orlop__StoredSou
                : NULL;
 }
 
-char *poller_commit_of_ref(const struct sched *s, const Orlop__StoredSource *m) {
+const char *poller_commit_of_ref(const struct sched *s, const Orlop__StoredSource *m) {
     struct watch *w = current_watch(s, m);
     if (w && *w->polled) return w->polled;
     return m->promotion ? m->promotion->replaces : m->handled;
@@ -198,7 +198,7 @@ static int64_t retry_unix_ms(struct sched *s, const struct watch *w) {
 
 void poller_describe(struct sched *s, const Orlop__StoredSource *m,
                      struct source_info_storage *storage, Orlop__SourceInfo *out) {
-    static char no_log[] = "", credentials[][8] = {"none", "ssh key", "token"};
+    static const char no_log[] = "", credentials[][8] = {"none", "ssh key", "token"};
     struct watch *w = current_watch(s, m);
     const char *detail, *state = state_of_jobs(w, m, &detail);
     if (!state) {
@@ -208,8 +208,8 @@ void poller_describe(struct sched *s, const Orlop__StoredSource *m,
     orlop__source_info__init(out);
     out->app = m->settings->app;
     out->settings = m->settings;
-    out->state = (char *) (uintptr_t) state;
-    out->detail = (char *) (uintptr_t) detail;
+    out->state = state;
+    out->detail = detail;
     out->checked_unix_ms = w ? w->checked_ms : 0;
     out->retry_unix_ms = retry_unix_ms(s, w);
     out->status_error = status_reporter_error(&sources_data_of(s)->reporter, out->app);

@@ -24,7 +24,7 @@ void poller_add_sync_client(struct sched *s, const Orlop__SourceSyncRequest *r,
                             struct bus_stream *stream);
 
 /* The commit at which M's ref was last seen, or "". Borrowed. */
-char *poller_commit_of_ref(const struct sched *s, const Orlop__StoredSource *m);
+const char *poller_commit_of_ref(const struct sched *s, const Orlop__StoredSource *m);
 
 /* A source's state as far as its polls and deployments decide it. The texts are borrowed. */
 struct poller_jobs {

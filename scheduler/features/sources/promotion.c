@@ -59,8 +59,8 @@ static bool has_old_image(const struct app *a, const struct spec *accepted) {
     return false;
 }
 
-static bool add_image(Orlop__Promotion *to, struct arena *a, char *service, char *name,
-                      char *digest) {
+static bool add_image(Orlop__Promotion *to, struct arena *a, const char *service, const char *name,
+                      const char *digest) {
     Orlop__PromotedImage *m = pb_new(a, promoted_image);
     if (!m) return false;
     if (service) m->service = service;

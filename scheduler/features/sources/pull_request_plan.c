@@ -45,8 +45,8 @@ static const Orlop__Preview *find_preview(const struct pull_request_facts *facts
     return NULL;
 }
 
-static Orlop__PreviewRequest *add_request(Orlop__PreviewRequest *list, size_t *n, char *app,
-                                          char *name) {
+static Orlop__PreviewRequest *add_request(Orlop__PreviewRequest *list, size_t *n, const char *app,
+                                          const char *name) {
     Orlop__PreviewRequest *r = &list[(*n)++];
     orlop__preview_request__init(r);
     r->app = app;
@@ -55,7 +55,7 @@ static Orlop__PreviewRequest *add_request(Orlop__PreviewRequest *list, size_t *n
 }
 
 /* Returns how many previews will remain. */
-static size_t plan_closing(char *app, const struct pull_request_facts *facts,
+static size_t plan_closing(const char *app, const struct pull_request_facts *facts,
                            struct pull_request_plan *plan) {
     size_t remaining = 0;
     for (size_t i = 0; i < facts->n_previews; i++) {
@@ -69,7 +69,7 @@ static size_t plan_closing(char *app, const struct pull_request_facts *facts,
     return remaining;
 }
 
-static int plan_opening(char *app, const char *name, const Orlop__PullRequest *pull,
+static int plan_opening(const char *app, const char *name, const Orlop__PullRequest *pull,
                         struct arena *a, struct pull_request_plan *plan) {
     char *copy = arena_strdup(a, name);
     if (!copy) return -ENOMEM;
@@ -81,7 +81,7 @@ static int plan_opening(char *app, const char *name, const Orlop__PullRequest *p
 
 /* Steps: close the previews of requests that are no longer open; update changed titles; open previews for the newest
  * requests, up to the limit. The places that this plan frees are filled by the next one, when the state admits that. */
-int pull_requests_plan(char *app, const struct pull_request_facts *facts, struct arena *a,
+int pull_requests_plan(const char *app, const struct pull_request_facts *facts, struct arena *a,
                        struct pull_request_plan *ret) {
     *ret = (struct pull_request_plan){
         .close = arena_alloc(a, (facts->n_previews + 1) * sizeof *ret->close),

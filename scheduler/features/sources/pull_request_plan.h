@@ -24,7 +24,7 @@ struct pull_request_plan {
 /* Puts the newest request first, and drops duplicates and invalid numbers. */
 void pull_requests_normalize(Orlop__PullRequestResult *list);
 /* RET borrows from APP, FACTS and A. -ENOMEM. */
-must_use int pull_requests_plan(char *app, const struct pull_request_facts *facts, struct arena *a,
-                                struct pull_request_plan *ret);
+must_use int pull_requests_plan(const char *app, const struct pull_request_facts *facts,
+                                struct arena *a, struct pull_request_plan *ret);
 
 #endif

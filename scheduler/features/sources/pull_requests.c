@@ -208,7 +208,7 @@ static int keep_list(struct tracker *t, Orlop__PullRequestResult *list, struct e
     void *row;
     pull_requests_normalize(list);
     for (size_t i = 0; i < list->n_open; i++)
-        if (*list->open[i]->title) str_make_printable(list->open[i]->title, "");
+        if (*list->open[i]->title) str_make_printable(str_writable(list->open[i]->title), "");
     const int r = row_new(&list->base, ARENA_BYTES, "list", &row, why);
     if (r == 0) t->list = row;
     return r;

@@ -168,8 +168,7 @@ void status_reporter_stop(struct status_reporter *r) {
     map_fini(&r->channels);
 }
 
-char *status_reporter_error(const struct status_reporter *r, const char *app) {
-    static char none[] = "";
+const char *status_reporter_error(const struct status_reporter *r, const char *app) {
     struct channel *c = map_get(&r->channels, app);
-    return c ? c->error.text : none;
+    return c ? c->error.text : "";
 }

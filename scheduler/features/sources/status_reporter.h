@@ -15,6 +15,6 @@ struct status_reporter {
 void status_reporter_tick(struct status_reporter *r, struct sched *s);
 void status_reporter_stop(struct status_reporter *r);
 /* Why the last report of APP's source has failed, or "". Borrowed. */
-char *status_reporter_error(const struct status_reporter *r, const char *app);
+const char *status_reporter_error(const struct status_reporter *r, const char *app);
 
 #endif

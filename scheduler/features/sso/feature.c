@@ -16,13 +16,12 @@ static void change_settings(struct sched *s, struct bus_stream *stream,
 }
 
 static void show_settings(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *) {
-    static char redacted[] = "";
     Orlop__SsoSettings m = ORLOP__SSO_SETTINGS__INIT;
     Orlop__SsoProvider provider;
     if (s->state.sso) {
         m = *s->state.sso;
         provider = *m.provider;
-        provider.client_secret = redacted;
+        provider.client_secret = "";
         provider.max_age_ms = sso_max_age_ms(m.provider);
         m.provider = &provider;
     }

@@ -8,7 +8,7 @@
 struct sso_rights {
     char user[CERT_NAME_MAX + 1];
     enum role role;
-    char *apps[USERS_APPS_MAX]; /* borrowed from the rules */
+    const char *apps[USERS_APPS_MAX]; /* borrowed from the rules */
     size_t n_apps;
 };
 

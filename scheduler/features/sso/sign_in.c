@@ -153,7 +153,7 @@ static void send_authorization_url(struct sched *s, struct bus_stream *stream,
     add_parameter(&url, "code_challenge", t.challenge);
 
     m.issuer = s->state.sso->provider->issuer;
-    m.url = (char *) (uintptr_t) buf_str(&url);
+    m.url = buf_str(&url);
     m.ticket = ticket;
     if (derived && !buf_error(&url))
         bus_respond_pb(stream, &m.base);
@@ -225,7 +225,7 @@ static void create_session(struct call *c, const Orlop__OidcResult *person) {
     m.request = r->request;
     m.kind = ORLOP__TOKEN_KIND__TOKEN_SESSION;
     m.hash = r->hash;
-    m.role = (char *) (uintptr_t) role_name(rights.role);
+    m.role = role_name(rights.role);
     m.user = m.creator = rights.user;
     m.apps = rights.apps;
     m.n_apps = rights.n_apps;

@@ -66,7 +66,7 @@ static bool is_changing_layout(const struct copy_op *c) {
 }
 
 /* The tree from which the volume's differences are taken, or NULL. */
-static char *base_of_volume(const struct copy_op *c, const char *volume) {
+static const char *base_of_volume(const struct copy_op *c, const char *volume) {
     const Orlop__SnapPart *old = standbys_find_volume_part(c->row->ready, volume);
     return old && c->uses_base ? old->tree : NULL;
 }
@@ -78,7 +78,7 @@ static void request_patches(struct copy_op *c, const struct standby *b, Orlop__C
 
     q->as_patches = true;
     for (size_t i = 0; i < q->n_places; i++) {
-        char *base = base_of_volume(c, q->places[i]->place->volume);
+        const char *base = base_of_volume(c, q->places[i]->place->volume);
         if (base) q->places[i]->base_tree = base;
     }
 }

@@ -44,13 +44,13 @@ static Orlop__SyslogNodeStatus *describe_node(const struct sched *s, const struc
     const struct agents_syslog *from = syslog_report_of(s, n);
     Orlop__SyslogNodeStatus m = ORLOP__SYSLOG_NODE_STATUS__INIT;
     Orlop__SyslogReport report = ORLOP__SYSLOG_REPORT__INIT;
-    m.node = (char *) (uintptr_t) n->name;
-    m.state = (char *) (uintptr_t) node_state(from);
+    m.node = n->name;
+    m.state = node_state(from);
     if (from) {
         report.sent_lines = from->sent_lines;
         report.dropped_lines = from->dropped_lines;
         report.dropped_more = from->dropped_more;
-        report.error = (char *) (uintptr_t) from->error;
+        report.error = from->error;
         m.report = &report;
     }
     return arena_copy(a, &m.base);

@@ -115,7 +115,7 @@ static void list_tenants(struct sched *s, struct bus_stream *stream, const Proto
     arena_fini(&a);
 }
 
-static int admit_images(const struct sched *, const Orlop__App *app, char *const *only,
+static int admit_images(const struct sched *, const Orlop__App *app, const char *const *only,
                         size_t n_only, struct err *why) {
     return tenants_check_images_pinned(app, only, n_only, why);
 }

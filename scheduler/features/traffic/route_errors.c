@@ -69,10 +69,11 @@ static bool revision_serves(const struct service *svc, uint64_t revision) {
 }
 
 /* Describes the failing routes of SVC; NULL: none. */
-static char *describe_errors(const struct sched *s, struct describe *d, const struct service *svc) {
+static const char *describe_errors(const struct sched *s, struct describe *d,
+                                   const struct service *svc) {
     const struct route_errors *e = s ? feature_data(s, &traffic_feature) : NULL;
     const struct spec_service *now = e && map_len(&e->rates) ? routes_active_definition(svc) : NULL;
-    char *all = NULL;
+    const char *all = NULL;
     for (size_t i = 0; now && i < now->def->n_routes; i++) {
         const Orlop__Route *r = now->def->routes[i];
         auto_free char *key = mem_printf("%s %s %s%s", svc->app->name, svc->name, r->host, r->path);

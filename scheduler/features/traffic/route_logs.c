@@ -14,7 +14,7 @@ struct logs_call {
     Orlop__RequestRecord *
         *buffers[2]; /* of `tail` records; each merge fills the other one from its end */
     size_t merges;
-    char *missing[ROUTE_NODES_MAX];
+    const char *missing[ROUTE_NODES_MAX];
 };
 
 static Orlop__RequestRecord *copy_record_from_node(struct gather *g,

@@ -25,7 +25,7 @@ struct route_sum {
 struct stats_call {
     Orlop__RouteStatsRequest request;
     struct map sums; /* "APP SERVICE ROUTE" -> struct route_sum, in the arena */
-    char *missing[ROUTE_NODES_MAX];
+    const char *missing[ROUTE_NODES_MAX];
     size_t n_missing;
     struct series_window window;                /* with `hours` */
     protobuf_c_boolean measured[REQUEST_STEPS]; /* by any node */

@@ -22,7 +22,7 @@ static void change_variables(struct sched *s, struct bus_stream *stream,
 }
 
 static void send_values(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    char *app = ((const Orlop__VariableRequest *) (const void *) req)->app;
+    const char *app = ((const Orlop__VariableRequest *) (const void *) req)->app;
     const Orlop__AppVariables *row = variables_find(&s->state, app);
     Orlop__AppVariables m = ORLOP__APP_VARIABLES__INIT;
     if (row) m = *row;
@@ -42,12 +42,11 @@ static int compare_apps(const void *a, const void *b) {
 
 static Orlop__VariableInfo *describe(const Orlop__AppVariables *m, const Orlop__Variable *v,
                                      struct arena *a) {
-    static char variable[] = "variable", file[] = "file";
     Orlop__VariableInfo *info = pb_new(a, variable_info);
     if (!info) return NULL;
     info->app = m->app + (tenant_bare(m->app) - m->app);
     info->name = v->name;
-    info->kind = v->file ? file : variable;
+    info->kind = v->file ? "file" : "variable";
     info->changed_unix_ms = v->changed_unix_ms;
     return info;
 }

@@ -100,8 +100,7 @@ static int start_clone(struct operation *op) {
     const Orlop__Snap *m =
         snaps_find(s, v->of_backup ? v->clone : tenant_beside(v->app, v->answer.snapshot, key));
     if (!m) return err_say(&op->err, -ENOENT, "there is no snapshot to verify");
-    int r = clone_plan_test_restore(&a, s, m, (char *) (uintptr_t) tenant_bare(v->clone), &begin,
-                                    &op->err);
+    int r = clone_plan_test_restore(&a, s, m, tenant_bare(v->clone), &begin, &op->err);
     if (r < 0) return r;
     list_skipped_services(v, snaps_manifest(s, m->manifest), begin.manifest);
     begin.request = &id;
@@ -223,7 +222,7 @@ static int start_verification(struct operation *op) {
     if (!v->of_backup) return start_clone(op);
     q.app = v->app;
     q.single_use = true;
-    q.name = (char *) (uintptr_t) tenant_bare(v->clone);
+    q.name = tenant_bare(v->clone);
     v->fetch = backup_fetch_start(op->sched, &q, on_verify_fetched, op, &op->err);
     return v->fetch ? op_await(op, start_clone) : op->err.code;
 }

@@ -154,7 +154,7 @@ void delivery_stats(const struct delivery_queue *c, Orlop__WebhookInfo *ret) {
     ret->waiting = c->waiting;
     ret->last_unix_ms = c->last_ms;
     ret->last_ok = c->last_ok;
-    ret->last_result = (char *) (uintptr_t) c->last;
+    ret->last_result = c->last;
 }
 
 const Orlop__StoredWebhook *delivery_webhook(const struct delivery_queue *c) {

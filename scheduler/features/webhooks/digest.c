@@ -113,7 +113,6 @@ static void free_digest(struct digest *g) {
 /* FAILED_MIGRATION may be NULL. */
 static void send_digest(struct digests *d, const char *app, const char *failed_migration,
                         digest_send *send, void *ctx) {
-    static char kind[] = "service.update";
     struct digest *g = map_get(&d->apps, app);
     Orlop__Event e = ORLOP__EVENT__INIT;
     struct buf text;
@@ -121,10 +120,10 @@ static void send_digest(struct digests *d, const char *app, const char *failed_m
     format_digest_text(g, &text);
     if (failed_migration && !*g->failed)
         buf_printf(&text, ", but its migration %s has failed", failed_migration);
-    e.kind = kind;
-    e.app = (char *) (uintptr_t) app;
+    e.kind = "service.update";
+    e.app = app;
     e.service = g->service;
-    e.text = (char *) (uintptr_t) buf_str(&text);
+    e.text = buf_str(&text);
     e.idx = g->idx;
     e.time_unix_ms = g->time_ms;
     send(ctx, &e, g->first_idx);

@@ -32,7 +32,6 @@ static void webhook_add(struct sched *s, struct bus_stream *stream, const Protob
 }
 
 static void webhook_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *) {
-    static char standard[] = "standard";
     Orlop__WebhookInfo infos[WEBHOOKS_MAX], *list[WEBHOOKS_MAX];
     Orlop__WebhookListAnswer m = ORLOP__WEBHOOK_LIST_ANSWER__INIT;
     char hosts[WEBHOOKS_MAX][280];
@@ -51,7 +50,7 @@ static void webhook_list(struct sched *s, struct bus_stream *stream, const Proto
         info->kinds = w->kinds;
         info->n_kinds = w->n_kinds;
         info->app = w->app;
-        info->format = *w->format ? w->format : standard;
+        info->format = *w->format ? w->format : "standard";
         info->created_unix_ms = w->created_unix_ms;
         notifier_stats(feature_data(s, &webhooks_feature), w->name, info);
     }

@@ -29,12 +29,11 @@ void incident_members_add_follower(struct incident_members *all, const Orlop__Pr
 }
 
 Orlop__Event incident_problem_event(struct arena *a, const Orlop__Problem *m) {
-    static char opened[] = "problem.opened";
     char app[TENANT_FULL_MAX], text[EVENTS_TEXT_MAX];
     Orlop__Event e = ORLOP__EVENT__INIT;
     (void) !snprintf(text, sizeof text, "%s: %s", m->code, m->text);
     str_make_printable(text, ""); /* truncation can split a character */
-    e.kind = opened;
+    e.kind = "problem.opened";
     e.app = arena_strdup(a, tenant_full(m->tenant, m->app, app));
     e.text = arena_strdup(a, text);
     e.service = m->service;
@@ -92,10 +91,9 @@ static void write_followers(struct buf *b, const struct incident_members *member
 /* A problem without relatives reads like its event. */
 static void write_lone_problem(struct buf *b, struct arena *a, const Orlop__ChatIncident *now,
                                const struct incident_members *members) {
-    static char resolved[] = "problem.resolved";
     Orlop__Event e = *now->title;
     if (now->phase == INCIDENT_OVER)
-        e.kind = resolved;
+        e.kind = "problem.resolved";
     else
         e = incident_problem_event(a, members->root ? members->root : members->followers[0]);
     if (!a->exhausted) payload_describe_event(b, &e);

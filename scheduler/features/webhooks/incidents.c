@@ -184,8 +184,8 @@ static int tell(struct incidents *all, const char *key, struct incident *x, cons
         incident_write_message(&text, &a, before, &now, members);
         Orlop__Event e = ORLOP__EVENT__INIT;
         e.time_unix_ms = in->now_ms;
-        e.name = (char *) (uintptr_t) key;
-        now.message = (char *) (uintptr_t) buf_str(&text);
+        e.name = key;
+        now.message = buf_str(&text);
         now.message_id = payload_id_of(&e, id);
     }
     const int r = buf_error(&text) || a.exhausted ? -ENOMEM : set_told(all, key, x, &now);
@@ -242,7 +242,7 @@ void incidents_confirm_messages(struct incidents *all, const struct map *queued)
     for (size_t i = 0; map_next(&all->by_key, &i, &key, &value);) {
         Orlop__ChatIncident *told = ((struct incident *) value)->told;
         if (!told || !*told->message || map_get(queued, told->message_id)) continue;
-        told->message = told->message_id = (char *) (uintptr_t) "";
+        told->message = told->message_id = "";
         all->changed(all->ctx, key, told);
     }
 }

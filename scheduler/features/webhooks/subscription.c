@@ -130,8 +130,8 @@ void subscription_add_event(struct subscription *x, const Orlop__Event *e) {
 static struct webhook_payload *new_gap_payload(const struct subscription *x, const char *text) {
     char id[PAYLOAD_ID_MAX];
     Orlop__Event e = ORLOP__EVENT__INIT;
-    e.kind = (char *) (uintptr_t) "events.missed";
-    e.text = (char *) (uintptr_t) text;
+    e.kind = "events.missed";
+    e.text = text;
     e.time_unix_ms = sched_now_ms(x->sched);
     return payload_new(&e, payload_id_of(&e, id), x->to->format);
 }

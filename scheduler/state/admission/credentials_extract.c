@@ -11,7 +11,7 @@ int credentials_extract(const struct state *s, Orlop__App *app, Orlop__RegistryL
     if (r < 0) return r;
     for (size_t i = 0; i < app->n_logins; i++) {
         pb_forget_unknown(&app->logins[i]->base);
-        app->logins[i]->tenant = (char *) (uintptr_t) protobuf_c_empty_string;
+        app->logins[i]->tenant = protobuf_c_empty_string;
     }
     const struct app *a = state_app(s, state_app_key(s, app, key));
     bool kept = a && !a->removing;

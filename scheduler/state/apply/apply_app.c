@@ -37,7 +37,7 @@ enum { KEPT_TEXT_MAX = 4096 };
 
 /* --- what the new manifest says together with what stays ------------------------------------- */
 
-static bool listed(char *const *list, size_t n, const char *name) {
+static bool listed(const char *const *list, size_t n, const char *name) {
     for (size_t i = 0; i < n; i++)
         if (str_eq(list[i], name)) return true;
     return false;

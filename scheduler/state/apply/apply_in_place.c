@@ -19,14 +19,13 @@
 /* Omits the settings that are applied at each start. The rest determine the container's files, and
  * cannot change in place. */
 static uint8_t *pack_immutable_fields(const Orlop__Service *def, size_t *ret_len) {
-    static char none[] = "";
     Orlop__Resources room = ORLOP__RESOURCES__INIT;
     Orlop__Service bare = *def;
     room.root_bytes = def->resources ? def->resources->root_bytes : 0;
     bare.resources = &room;
     bare.restart = NULL;
     bare.n_networks = bare.n_external_links = bare.n_annotations = 0;
-    if (str_eq(def->network_mode, "none")) bare.network_mode = none;
+    if (str_eq(def->network_mode, "none")) bare.network_mode = "";
     return pb_pack(&bare.base, ret_len);
 }
 

@@ -51,7 +51,7 @@ int apply__autoscale(struct state *s, const Orlop__EntryAutoscale *e, struct err
 /* Call after A's spec has replaced OLD, before its services are updated. */
 void apply__carry_over_replica_counts(struct state *s, struct app *a, const struct spec *old);
 /* Runs the migrations again that depend on SERVICES, and are running or have completed since SINCE_MS. -ENOMEM. */
-must_use int apply__repeat_migrations(struct state *s, struct app *a, char *const *services,
+must_use int apply__repeat_migrations(struct state *s, struct app *a, const char *const *services,
                                       size_t n, int64_t since_ms);
 /* Unlike `up`, a Git deployment starts no exited container. This repeats the migrations that depend on a service that it
  * replaces, because that may start with other data. -ENOMEM. */

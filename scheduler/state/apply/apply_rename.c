@@ -41,7 +41,7 @@ int apply__may_rename(const struct state *s, const struct app *a, const Orlop__A
     return e < 0 ? e : release_check_no_candidate(a, why);
 }
 
-static void replace_if_equal(char **at, const char *from, char *to) {
+static void replace_if_equal(const char **at, const char *from, char *to) {
     if (str_eq(*at, from)) *at = to;
 }
 

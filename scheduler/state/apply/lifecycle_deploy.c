@@ -192,7 +192,7 @@ static void repeat_migration(struct state *s, struct service *svc, int64_t since
     if (l.touched) life_mark_changed(s, svc);
 }
 
-int apply__repeat_migrations(struct state *s, struct app *a, char *const *services, size_t n,
+int apply__repeat_migrations(struct state *s, struct app *a, const char *const *services, size_t n,
                              int64_t since_ms) {
     struct map chosen = {0};
     int r = 0;

@@ -83,15 +83,14 @@ static bool defines_whole_app(const struct app *a, const Orlop__AppApplyRequest 
 }
 
 void checkout_admit(const struct state *s, Orlop__AppApplyRequest *r) {
-    static char unchanged[] = "", unidentified[] = "-";
     char key[TENANT_FULL_MAX];
     const struct app *a = r->app ? state_app(s, state_app_key(s, r->app, key)) : NULL;
 
     /* A source deletes its checkout. The HTTP API names only its files. */
     const bool has_id = !r->commit && strlen(r->checkout) == sizeof a->checkout.id - 1;
-    if (!has_id) r->checkout = r->commit || *r->files ? unidentified : unchanged;
+    if (!has_id) r->checkout = r->commit || *r->files ? "-" : "";
 
-    if (has_id && !defines_whole_app(a, r)) r->checkout = unchanged;
+    if (has_id && !defines_whole_app(a, r)) r->checkout = "";
 }
 
 void checkout_record(struct app *a, const char *id, uint64_t revision) {

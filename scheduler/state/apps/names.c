@@ -58,7 +58,7 @@ static const char *id_head(const char *id, char buf[static ID_MIN + 1]) {
     return buf;
 }
 
-int names_init(struct names *names, char *const *v, size_t n) {
+int names_init(struct names *names, const char *const *v, size_t n) {
     char head[ID_MIN + 1];
     int r = 0;
     *names = (struct names){0};

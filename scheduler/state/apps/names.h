@@ -20,7 +20,7 @@ struct names {
     uint64_t id_lengths; /* bit N - 1: one of them may be the first N digits of a container's id */
 };
 /* Copies V. Call names_fini() even after -ENOMEM. */
-must_use int names_init(struct names *names, char *const *v, size_t n);
+must_use int names_init(struct names *names, const char *const *v, size_t n);
 void names_fini(struct names *names);
 bool names_has(const struct names *names, const char *name);
 /* Whether one of NAMES refers to T. APP is the current app, or "". */

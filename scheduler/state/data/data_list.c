@@ -15,14 +15,14 @@
 #include "volname.h"
 #include "volume_users.h"
 
-static char opted_out[] = "its service has `backup: false`",
-            shared_volume[] = "several apps use it",
-            stored_elsewhere[] = "driver_opts stores it elsewhere",
-            outside_project[] = "it is outside the project directory",
-            diverged_copy[] = "it is a diverged copy",
-            removed_container[] = "its container was removed",
-            preview_data[] = "it belongs to a preview",
-            temporary_container[] = "its container is temporary", no_text[] = "";
+static const char opted_out[] = "its service has `backup: false`",
+                  shared_volume[] = "several apps use it",
+                  stored_elsewhere[] = "driver_opts stores it elsewhere",
+                  outside_project[] = "it is outside the project directory",
+                  diverged_copy[] = "it is a diverged copy",
+                  removed_container[] = "its container was removed",
+                  preview_data[] = "it belongs to a preview",
+                  temporary_container[] = "its container is temporary", no_text[] = "";
 
 /* --- entries --- */
 
@@ -171,7 +171,7 @@ static bool is_external(const struct spec *p, const char *volume) {
  * project, not a standalone container. */
 static int rank_as_backup_owner(const struct app *a, const char *volume) {
     Orlop__DataEntry e = ORLOP__DATA_ENTRY__INIT;
-    e.name = (char *) (uintptr_t) volume;
+    e.name = volume;
     set_volume_user(&e, a);
     const bool wants_backup = *e.service && !*e.excluded, declares = !is_external(a->spec, volume);
     return 4 * wants_backup + 2 * declares + (a->files != NULL);
@@ -279,7 +279,7 @@ static void collect_binds(struct collector *c, const struct service *svc,
 static void collect_task_parts(struct collector *c, const struct task *t, Orlop__DataEntry e,
                                unsigned parts) {
     char name[STATE_NAME_MAX], full[TENANT_FULL_MAX];
-    e.name = (char *) (uintptr_t) tenant_beside(e.app, state_task_name(t, name), full);
+    e.name = tenant_beside(e.app, state_task_name(t, name), full);
     e.slot = t->slot;
     e.task = t->id;
     e.kind = DATA_KIND(ANONYMOUS);

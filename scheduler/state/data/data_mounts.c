@@ -29,7 +29,7 @@ bool data_mounts_next(struct data_mount *d) {
     if (!next_replica(d) && !next_mount(d)) return false;
     if (d->volume) {
         d->kind = DATA_KIND(VOLUME);
-        d->name = (char *) (uintptr_t) volname_of(d->volume, d->def->def, d->slot, d->buf);
+        d->name = volname_of(d->volume, d->def->def, d->slot, d->buf);
         d->node_local = !locality_is_remote(d->volume);
     } else {
         d->kind = binds_is_data(d->def->def, d->mount) ? DATA_KIND(BIND) : DATA_KIND(PROJECT_FILE);

@@ -19,7 +19,7 @@ enum data_omission {
 
 struct data_mount {
     Orlop__DataEntry__Kind kind; /* VOLUME, BIND or PROJECT_FILE */
-    char *name;                  /* the full name or the host path; valid until the next step */
+    const char *name;            /* the full name or the host path; valid until the next step */
     const Orlop__Mount *mount;
     const Orlop__Volume *volume; /* NULL for a host path */
     bool node_local;             /* false: a network volume, or a path that every node has */

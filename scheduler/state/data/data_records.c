@@ -14,8 +14,8 @@ enum { DATA_RECORDS_MAX = STATE_HOMES_MAX, DATA_ROW_BYTES = 1 << 20 };
 static Orlop__DataEntry volume_entry(const char *volume, const char *node) {
     Orlop__DataEntry e = ORLOP__DATA_ENTRY__INIT;
     e.kind = DATA_KIND(VOLUME);
-    e.name = (char *) (uintptr_t) volume;
-    e.node = (char *) (uintptr_t) node;
+    e.name = volume;
+    e.node = node;
     return e;
 }
 
@@ -132,13 +132,12 @@ static int record_loss(struct state *s, Orlop__DataEntry e) {
 }
 
 int data_records_on_node_disk_lost(struct state *s, const struct data_list *before) {
-    static char no_task[] = "";
     int r = 0;
     for (size_t i = 0; !r && s->rules >= RULES_DATA_RECORDS && i < before->n; i++) {
         Orlop__DataEntry e = *before->v[i];
         const bool on_host = e.kind == DATA_KIND(BIND) || e.kind == DATA_KIND(PROJECT_FILE);
         const bool is_new_loss = restarts_empty_after_loss(&e);
-        e.task = no_task;
+        e.task = "";
         e.node_away = false;
         if (data_is_loss(&e)) e.swap = 0; /* a running restore has lost its files too */
         /* Host paths are outside the state directory, so they stay in the inventory. */
@@ -170,8 +169,8 @@ static bool outlives_app(const Orlop__DataEntry *e, const struct app *a) {
 }
 
 /* NULL: P does not mount VOLUME. */
-static char *mounted_subpath(const struct spec *p, const char *volume) {
-    char *shortest = NULL;
+static const char *mounted_subpath(const struct spec *p, const char *volume) {
+    const char *shortest = NULL;
     for (size_t i = 0; i < p->app->n_services; i++)
         for (size_t k = 0; k < p->app->services[i]->n_mounts; k++) {
             const Orlop__Mount *m = p->app->services[i]->mounts[k];
@@ -209,7 +208,7 @@ int data_records_app_removing(struct state *s, const struct app *a, bool volumes
         s->rules >= RULES_CLONE_RECORDS && !a->owner.set && removed_clones_original_of(s, a->name);
     for (size_t i = 0; !r && i < list.n; i++) {
         Orlop__DataEntry e = *list.v[i];
-        char *subpath =
+        const char *subpath =
             keeps_subpaths && e.kind == DATA_KIND(VOLUME) ? mounted_subpath(a->spec, e.name) : NULL;
         if (subpath) e.subpath = subpath;
         if (outlives_app(&e, a)) r = add_record(s, &e);

@@ -8,7 +8,7 @@
 
 enum { REMOVED_CLONE_BYTES = 4096 };
 
-char *removed_clones_original_of(const struct state *s, const char *app) {
+const char *removed_clones_original_of(const struct state *s, const char *app) {
     const struct app *a = state_app(s, app);
     const Orlop__RemovedClone *removed = a ? NULL : map_get(&s->removed_clones, app);
     if (removed) return removed->original;

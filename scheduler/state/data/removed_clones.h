@@ -9,7 +9,7 @@
 enum { REMOVED_CLONES_MAX = 4096 }; /* for each tenant, and for the administrator */
 
 /* The original's name if APP is a clone, whether it is deployed or down; otherwise NULL. */
-char *removed_clones_original_of(const struct state *s, const char *app);
+const char *removed_clones_original_of(const struct state *s, const char *app);
 
 /* -EDQUOT: A is a clone, and `down` without -v could not record that. */
 must_use int removed_clones_check_room(const struct state *s, const struct app *a, struct err *why);

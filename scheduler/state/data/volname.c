@@ -138,7 +138,7 @@ static void sort_uniquely(struct strv *l) {
     size_t kept = 0;
     strv_sort(l);
     for (size_t i = 0; i < l->n; i++) {
-        char *name = steal_ptr(&l->v[i]);
+        char *name = str_writable(steal_ptr(&l->v[i]));
         if (kept && str_eq(l->v[kept - 1], name))
             mem_free(name);
         else

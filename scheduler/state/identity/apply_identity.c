@@ -351,7 +351,7 @@ int apply__token_create(struct state *s, const Orlop__TokenCreateRequest *r, str
     t.hash = r->hash;
     t.role = r->role;
     t.tenant = r->tenant;
-    if (*r->tenant) t.role = (char *) (uintptr_t) role_name(role_in_tenant(role_of_name(r->role)));
+    if (*r->tenant) t.role = role_name(role_in_tenant(role_of_name(r->role)));
     t.user = r->user;
     t.creator = r->creator;
     t.deploy_app = r->deploy_app;
@@ -485,9 +485,9 @@ static int update_principal(struct state *s, const Orlop__StoredPrincipal *p, st
 }
 
 static int add_principal(struct state *s, const Orlop__StoredPrincipal *p, const char *role,
-                         char *tenant) {
+                         const char *tenant) {
     Orlop__StoredPrincipal m = *p;
-    m.role = (char *) (uintptr_t) role;
+    m.role = role;
     m.tenant = tenant;
     m.joined_unix_ms = s->now_ms;
     int r = set_row(&s->identities.principals, p->name, &m.base);
@@ -539,7 +539,7 @@ int identities_demote(struct state *s, const char *name) {
     const Orlop__StoredPrincipal *p = identities_find(s, name);
     if (!p || role_of_name(p->role) != ROLE_SCHEDULER) return 0;
     Orlop__StoredPrincipal m = *p;
-    m.role = (char *) (uintptr_t) role_name(ROLE_NODE);
+    m.role = role_name(ROLE_NODE);
     derived_invalidate(s); /* the node is no longer a manager */
     return set_row(&s->identities.principals, name, &m.base);
 }

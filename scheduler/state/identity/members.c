@@ -89,8 +89,8 @@ int members_list(const struct state *s, struct arena *a, Orlop__Member ***ret, s
     for (size_t i = 0; i < s->n_members; i++) {
         orlop__member__init(&all[i]);
         all[i].id = s->members[i].id;
-        all[i].node = (char *) (uintptr_t) s->members[i].node;
-        all[i].address = (char *) (uintptr_t) s->members[i].address;
+        all[i].node = s->members[i].node;
+        all[i].address = s->members[i].address;
         (*ret)[i] = &all[i];
     }
     *ret_n = s->n_members;

@@ -12,25 +12,23 @@
 
 enum { LISTED_MAX = 100, RESPONSE_BUDGET_BYTES = 1 << 20 };
 
-char *users_of_principal(const Orlop__StoredPrincipal *p) {
-    static char none[] = "";
+const char *users_of_principal(const Orlop__StoredPrincipal *p) {
     const enum role role = role_of_name(p->role);
-    return role == ROLE_NODE || role == ROLE_SCHEDULER ? none : *p->user ? p->user : p->name;
+    return role == ROLE_NODE || role == ROLE_SCHEDULER ? "" : *p->user ? p->user : p->name;
 }
 
-char *users_of_token(const Orlop__StoredToken *t) {
+const char *users_of_token(const Orlop__StoredToken *t) {
     return *t->user ? t->user : t->creator;
 }
 
 void users_each_credential(const struct state *s, int64_t now_ms, users_visit *visit, void *ctx) {
-    static char certificate[] = "certificate";
     static char kinds[][12] = {"join token", "API token", "login link", "session"};
     Orlop__UserCredential c = ORLOP__USER_CREDENTIAL__INIT;
     const Orlop__StoredPrincipal *p;
     const Orlop__StoredToken *t;
     char id[TOKEN_ID_MAX];
     for (size_t i = 0; (p = identities_next(&s->identities.principals, &i));) {
-        c.kind = certificate;
+        c.kind = "certificate";
         c.id = p->name;
         c.role = p->role;
         c.tenant = p->tenant;
@@ -72,7 +70,7 @@ struct user_grant users_grant_of(const struct state *s, const char *credential) 
     return (struct user_grant){0};
 }
 
-int users_check_apps(enum role role, char *const *apps, size_t n, struct err *why) {
+int users_check_apps(enum role role, const char *const *apps, size_t n, struct err *why) {
     if ((role == ROLE_DEVELOPER) != (n > 0))
         return err_say(why, -EINVAL, "the role developer needs apps, and no other role has any");
     if (n > USERS_APPS_MAX)

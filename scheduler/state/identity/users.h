@@ -10,9 +10,9 @@
 #define USERS_CERTIFICATE "certificate "
 
 /* "" for nodes and schedulers. */
-char *users_of_principal(const Orlop__StoredPrincipal *p);
+const char *users_of_principal(const Orlop__StoredPrincipal *p);
 /* "" for a token of an older release. A join token that names no user belongs to its creator until it is used. */
-char *users_of_token(const Orlop__StoredToken *t);
+const char *users_of_token(const Orlop__StoredToken *t);
 
 /* CREATOR made C, or the token that it joined with. C's texts are valid during the call. */
 typedef void users_visit(void *ctx, const Orlop__UserCredential *c, const char *creator);
@@ -23,7 +23,7 @@ enum { USERS_APPS_MAX = 256 };
 
 /* What a credential has besides its role. Borrowed from the state. */
 struct user_grant {
-    char **apps; /* of a developer */
+    const char **apps; /* of a developer */
     size_t n_apps;
     Orlop__BuildPermission *build; /* NULL: none */
     int64_t sign_in_until_ms;      /* 0: it comes from no sign-in */
@@ -32,7 +32,7 @@ struct user_grant {
 struct user_grant users_grant_of(const struct state *s, const char *credential);
 
 /* -EINVAL unless a credential with ROLE can have these apps. */
-must_use int users_check_apps(enum role role, char *const *apps, size_t n, struct err *why);
+must_use int users_check_apps(enum role role, const char *const *apps, size_t n, struct err *why);
 /* -EINVAL unless NAME can be the name of a user. */
 must_use int users_check_name(const char *name, struct err *why);
 must_use int users_admit_revoke(const Orlop__UserRevokeRequest *r, struct err *why);

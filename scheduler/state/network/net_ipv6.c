@@ -126,12 +126,11 @@ bool net_ipv6_matches_static_setting(const struct network *n, uint32_t ipv4,
 
 /* --- messages --- */
 
-char *net_ipv6_task_address(const struct state *s, const struct task *t, size_t i,
-                            struct arena *a) {
-    static char none[] = "";
+const char *net_ipv6_task_address(const struct state *s, const struct task *t, size_t i,
+                                  struct arena *a) {
     const struct network *n = state_network(s, t->addresses[i].network);
     const Orlop__Service *def = t->def->def;
-    if (!n || !n->ipv6) return none;
+    if (!n || !n->ipv6) return "";
     struct cidr address = ipv6_derive_from_ipv4(&n->ipv6->parsed, t->addresses[i].address);
     if (i < def->n_networks) (void) ipv6_parse(def->networks[i]->ipv6_address, &address);
     return cidr_to_arena_string(a, &address);

@@ -37,7 +37,8 @@ bool net_ipv6_matches_static_setting(const struct network *n, uint32_t ipv4,
                                      const Orlop__ServiceNetwork *use);
 
 /* These allocate in A, and return NULL or -ENOMEM if it is full. The first returns "" without IPv6. */
-char *net_ipv6_task_address(const struct state *s, const struct task *t, size_t i, struct arena *a);
+const char *net_ipv6_task_address(const struct state *s, const struct task *t, size_t i,
+                                  struct arena *a);
 /* Like task_addresses_to_messages, with `address6`. */
 Orlop__TaskAddress **net_ipv6_task_addresses(const struct state *s, const struct task *t,
                                              struct arena *a);

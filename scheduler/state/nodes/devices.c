@@ -15,13 +15,14 @@ bool devices_are_known(const struct node *n) {
 /* --- what a node has ------------------------------------------------------------------------- */
 
 /* The name in DEVICE, "KIND=name"; NULL if it is of another kind. */
-static char *name_in_kind(char *device, const char *kind) {
+static const char *name_in_kind(const char *device, const char *kind) {
     size_t len = strlen(kind);
     return strncmp(device, kind, len) == 0 && device[len] == '=' ? device + len + 1 : NULL;
 }
 
 /* NAME NULL: all of KIND. */
-static uint32_t count_named(char *const *devices, size_t n, const char *kind, const char *name) {
+static uint32_t count_named(const char *const *devices, size_t n, const char *kind,
+                            const char *name) {
     uint32_t count = 0;
     for (size_t i = 0; i < n; i++) {
         const char *found = name_in_kind(devices[i], kind);
@@ -185,7 +186,7 @@ struct device_use {
 };
 
 /* Adds the uses of one device by DEF, whose N requests have got NAMES. A name is NULL until chosen. */
-static void add_uses(struct device_use *use, const Orlop__Service *def, char *const *names,
+static void add_uses(struct device_use *use, const Orlop__Service *def, const char *const *names,
                      size_t n, const char *kind, const char *name, const char *gpu_kind) {
     for (size_t i = 0; i < n && i < def->n_device_requests; i++) {
         const Orlop__DeviceRequest *d = def->device_requests[i];
@@ -202,14 +203,14 @@ static uint64_t cost_of(struct device_use own, struct device_use others, bool re
     return own.reserved ? 0 : 1 + index_pair(others.reserved, others.shared);
 }
 
-static char *least_used_device(const struct node *n, const Orlop__Service *def, char *const *chosen,
-                               const Orlop__DeviceRequest *d) {
+static const char *least_used_device(const struct node *n, const Orlop__Service *def,
+                                     const char *const *chosen, const Orlop__DeviceRequest *d) {
     const char *gpu_kind = default_gpu_kind(n), *kind = requested_kind(d, gpu_kind);
     uint64_t lowest = UINT64_MAX;
-    char *best = d->name;
+    const char *best = d->name;
     for (size_t i = 0; i < n->inventory->n_devices; i++) {
         struct device_use own = {0}, others = {0};
-        char *name = name_in_kind(n->inventory->devices[i], kind);
+        const char *name = name_in_kind(n->inventory->devices[i], kind);
         if (!name) continue;
         add_uses(&own, def, chosen, def->n_device_requests, kind, name, gpu_kind);
         for (const struct task_devices *u = n->device_users; u; u = u->next)
@@ -227,7 +228,7 @@ int devices__choose(struct task *t, const struct node *n) {
     Orlop__DeviceRequest *const *requests = def->device_requests;
     size_t count = def->n_device_requests;
     if (!count || !devices_are_known(n)) return devices__set(t, NULL, 0);
-    auto_free char **names = mem_array(count, sizeof *names);
+    auto_free const char **names = mem_array(count, sizeof *names);
     if (!names) return -ENOMEM;
     for (size_t i = 0; i < count; i++) {
         if (!requests[i]->any) names[i] = requests[i]->name;
@@ -239,7 +240,7 @@ int devices__choose(struct task *t, const struct node *n) {
 }
 
 /* Without NAMES, the task has the devices that it requested by name. */
-int devices__set(struct task *t, char *const *names, size_t n) {
+int devices__set(struct task *t, const char *const *names, size_t n) {
     const Orlop__Service *def = t->def->def;
     size_t count = def->n_device_requests,
            size = sizeof(struct task_devices) + count * sizeof *names;

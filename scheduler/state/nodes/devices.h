@@ -14,7 +14,7 @@ struct task_devices {
     const struct task *task;
     struct task_devices *next; /* in node.device_users, while the task holds its resources */
     size_t n;
-    char *names[]; /* as TaskSpec.devices */
+    const char *names[]; /* as TaskSpec.devices */
 };
 
 /* False for a node of an older release. Its tasks stay pinned to it, and get the first GPUs. */
@@ -59,7 +59,7 @@ static inline uint32_t devices_gpu_sharing(uint32_t load, uint32_t n_gpus) {
 /* --- for apply and state_decode.c. Call the first two before state__assign_task_to_node(). -ENOMEM. -------- */
 
 must_use int devices__choose(struct task *t, const struct node *n);
-must_use int devices__set(struct task *t, char *const *names, size_t n);
+must_use int devices__set(struct task *t, const char *const *names, size_t n);
 void devices__update_node_usage(struct node *n, const struct task *t, int sign);
 
 #endif

@@ -56,9 +56,9 @@ static bool is_failing(const struct app *a, const struct spec_service *def) {
     return t && t->status.state == ORLOP__TASK_STATE__FAILED && spec_is_alike(t->def, def);
 }
 
-char **app_history_list_failed_services(const struct app *a, const struct spec *p, bool changed,
-                                        struct arena *arena, size_t *ret_n) {
-    char **names = arena_alloc(arena, (p->app->n_services + 1) * sizeof *names);
+const char **app_history_list_failed_services(const struct app *a, const struct spec *p,
+                                              bool changed, struct arena *arena, size_t *ret_n) {
+    const char **names = arena_alloc(arena, (p->app->n_services + 1) * sizeof *names);
     *ret_n = 0;
     for (size_t i = 0; names && i < p->app->n_services; i++) {
         const struct spec_service *def = &p->services[i];
@@ -454,7 +454,7 @@ int app_history_encode(const struct app *a, struct arena *arena, Orlop__Snapshot
     if (!out->authors || encode_lost_logs(a, arena, out) < 0) return -ENOMEM;
     for (size_t i = 0; (p = app_history_at(a, i)); i++) {
         size_t n_failed = 0;
-        char **failed = arena_alloc(arena, (p->app->n_services + 1) * sizeof *failed);
+        const char **failed = arena_alloc(arena, (p->app->n_services + 1) * sizeof *failed);
         if (!failed) return -ENOMEM;
         for (size_t k = 0; k < p->app->n_services; k++)
             if (p->services[k].failed) failed[n_failed++] = p->app->services[k]->name;

@@ -37,8 +37,8 @@ void app_history_forget_log_node(struct state *s, const struct node *n);
 
 /* Lists, in ARENA, the services of A's revision P whose update or one-shot run failed. CHANGED: only those that the
  * newest revision defines differently, so that a rollback to P would fail again. NULL: out of memory. */
-char **app_history_list_failed_services(const struct app *a, const struct spec *p, bool changed,
-                                        struct arena *arena, size_t *ret_n);
+const char **app_history_list_failed_services(const struct app *a, const struct spec *p,
+                                              bool changed, struct arena *arena, size_t *ret_n);
 /* Whether that list has a service for P that was not merely superseded. */
 bool app_history_has_failed(const struct app *a, const struct spec *p);
 /* Whether SVC has only crashed since a release gave it DEF without a trial. */

@@ -7,7 +7,7 @@
 
 enum { VERSION_NAME_MAX = 64, ROUTE_SECRETS_MAX = 3 };
 
-static char *key_of(const Orlop__Content *c) {
+static const char *key_of(const Orlop__Content *c) {
     return *c->version_of ? c->version_of : c->name;
 }
 
@@ -19,16 +19,15 @@ static bool is_same_version(const Orlop__Content *a, const Orlop__Content *b) {
 }
 
 /* Returns the stored name. */
-static char *store_as(struct draft *d, struct map *contents, const Orlop__Content *value,
-                      const char *name) {
-    static char none[] = "";
+static const char *store_as(struct draft *d, struct map *contents, const Orlop__Content *value,
+                            const char *name) {
     Orlop__Content *copy = arena_alloc(d->arena, sizeof *copy);
     char *stored_name = arena_strdup(d->arena, name);
     if (!copy || !stored_name) return value->name; /* draft_finish() reports it */
 
     *copy = *value;
     copy->name = stored_name;
-    copy->version_of = str_eq(name, key_of(value)) ? none : key_of(value);
+    copy->version_of = str_eq(name, key_of(value)) ? "" : key_of(value);
     draft_put(d, contents, stored_name, copy);
     return stored_name;
 }
@@ -36,7 +35,7 @@ static char *store_as(struct draft *d, struct map *contents, const Orlop__Conten
 /* Points *REFERENCE at VALUE, which may be NULL. The names are numbered, because viewers may see them, and a digest
  * would let them guess a password. */
 static void use_value(struct draft *d, struct map *contents, const Orlop__Content *value,
-                      char **reference) {
+                      const char **reference) {
     if (!value) return;
 
     char numbered[VERSION_NAME_MAX];
@@ -53,16 +52,16 @@ static void use_value(struct draft *d, struct map *contents, const Orlop__Conten
 void content_versions_use_for_mounts(struct draft *d, const struct spec *from,
                                      Orlop__Service *def) {
     for (size_t i = 0; i < def->n_secrets; i++) {
-        char **source = &def->secrets[i]->source;
+        const char **source = &def->secrets[i]->source;
         use_value(d, &d->secrets, spec_secret(from, *source), source);
     }
     for (size_t i = 0; i < def->n_configs; i++) {
-        char **source = &def->configs[i]->source;
+        const char **source = &def->configs[i]->source;
         use_value(d, &d->configs, spec_config(from, *source), source);
     }
 }
 
-static size_t list_route_secrets(Orlop__Route *route, char **ret[static ROUTE_SECRETS_MAX]) {
+static size_t list_route_secrets(Orlop__Route *route, const char **ret[static ROUTE_SECRETS_MAX]) {
     size_t n = 0;
     ret[n++] = &route->certificate;
     ret[n++] = &route->key;
@@ -72,7 +71,7 @@ static size_t list_route_secrets(Orlop__Route *route, char **ret[static ROUTE_SE
 }
 
 void content_versions_use_for_route(struct draft *d, const struct spec *from, Orlop__Route *route) {
-    char **secrets[ROUTE_SECRETS_MAX];
+    const char **secrets[ROUTE_SECRETS_MAX];
     const size_t n = list_route_secrets(route, secrets);
     for (size_t i = 0; i < n; i++)
         use_value(d, &d->secrets, spec_secret(from, *secrets[i]), secrets[i]);
@@ -86,7 +85,8 @@ struct usage {
     struct map used;      /* the names that services refer to */
 };
 
-static void visit_references(struct usage *u, void (*visit)(struct usage *u, char **reference)) {
+static void visit_references(struct usage *u,
+                             void (*visit)(struct usage *u, const char **reference)) {
     map_each (const Orlop__Service, def, &u->draft->services) {
         if (u->contents == &u->draft->configs) {
             for (size_t i = 0; i < def->n_configs; i++) visit(u, &def->configs[i]->source);
@@ -95,18 +95,18 @@ static void visit_references(struct usage *u, void (*visit)(struct usage *u, cha
 
         for (size_t i = 0; i < def->n_secrets; i++) visit(u, &def->secrets[i]->source);
         for (size_t i = 0; i < def->n_routes; i++) {
-            char **secrets[ROUTE_SECRETS_MAX];
+            const char **secrets[ROUTE_SECRETS_MAX];
             const size_t n = list_route_secrets(def->routes[i], secrets);
             for (size_t k = 0; k < n; k++) visit(u, secrets[k]);
         }
     }
 }
 
-static void mark_used(struct usage *u, char **reference) {
+static void mark_used(struct usage *u, const char **reference) {
     draft_put(u->draft, &u->used, *reference, u);
 }
 
-static void return_to_key(struct usage *u, char **reference) {
+static void return_to_key(struct usage *u, const char **reference) {
     const Orlop__Content *version = map_get(u->contents, *reference);
     if (!version || !*version->version_of) return;
 

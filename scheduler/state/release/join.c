@@ -13,13 +13,13 @@ struct join {
     const struct spec *accepted, *running;
 };
 
-static void add_alias(struct join *x, Orlop__Service *def, char *name) {
+static void add_alias(struct join *x, Orlop__Service *def, const char *name) {
     Orlop__ServiceNetwork **networks =
         arena_alloc(x->draft.arena, (def->n_networks + 1) * sizeof *networks);
     for (size_t i = 0; networks && i < def->n_networks; i++) {
         Orlop__ServiceNetwork *n = networks[i] =
             arena_copy(x->draft.arena, &def->networks[i]->base);
-        char **aliases =
+        const char **aliases =
             n ? arena_alloc(x->draft.arena, (n->n_aliases + 1) * sizeof *aliases) : NULL;
         if (!aliases) return;
         if (strv_has(&(struct strv){.v = n->aliases, .n = n->n_aliases}, name)) continue;

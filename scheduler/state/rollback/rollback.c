@@ -33,7 +33,7 @@ static const struct spec *find_revision(const struct app *a, uint64_t revision) 
 static bool would_fail_again(const struct rollback_input *in, const struct spec *p,
                              struct arena *arena) {
     size_t n;
-    char **failed = app_history_list_failed_services(in->app, p, true, arena, &n);
+    const char **failed = app_history_list_failed_services(in->app, p, true, arena, &n);
     for (size_t i = 0; i < n; i++)
         if (is_selected(in, failed[i])) return true;
     return false;
@@ -110,7 +110,7 @@ static int fail_without_target(const struct rollback_input *in, uint64_t to, str
 static void warn_about_failed_target(const struct rollback_input *in, struct arena *arena,
                                      Orlop__AppRollbackPlan *plan) {
     size_t n;
-    char **failed = app_history_list_failed_services(in->app, in->target, true, arena, &n);
+    const char **failed = app_history_list_failed_services(in->app, in->target, true, arena, &n);
     for (size_t i = 0; i < n; i++) {
         if (!is_selected(in, failed[i])) continue;
         const bool superseded = spec_find(in->target, failed[i])->superseded;

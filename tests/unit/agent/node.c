@@ -77,7 +77,7 @@ static void send_full(struct node *n) {
     w.networks = nets;
     w.n_networks = 1;
     Orlop__TaskSpec *tasks[64];
-    char *gone[16];
+    const char *gone[16];
     const char *key;
     void *value;
     w.tasks = tasks;
@@ -282,7 +282,7 @@ void node_set_want(struct node *n, const char *id, Orlop__Want want) {
 }
 
 void node_drop(struct node *n, const char *id) {
-    char *ids[] = {text(id)};
+    const char *ids[] = {text(id)};
     Orlop__Wanted w = ORLOP__WANTED__INIT;
     map_del(&n->wanted, id);
     w.tasks_gone = ids;
@@ -291,7 +291,7 @@ void node_drop(struct node *n, const char *id) {
 }
 
 void node_volume_gone(struct node *n, const char *name) {
-    char *names[] = {text(name)};
+    const char *names[] = {text(name)};
     Orlop__Wanted w = ORLOP__WANTED__INIT;
     if (map_set(&n->volumes_gone, name, n) < 0) abort();
     w.volumes_gone = names;

@@ -52,8 +52,8 @@ static void test_a_tenants_nameserver_is_one_that_it_reaches(void **) {
     t.n_addresses = 1;
     t.spec = &s;
     for (size_t i = 0; i < array_len(cases); i++) {
-        char *server = (char *) (uintptr_t) cases[i].server, *got[CHECK_NAMESERVERS_MAX];
-        t.app = (char *) (uintptr_t) cases[i].app;
+        const char *server = (char *) (uintptr_t) cases[i].server, *got[CHECK_NAMESERVERS_MAX];
+        t.app = cases[i].app;
         s.dns = &server;
         s.n_dns = 1;
         if (dns_client_allowed_servers(&t, &networks, &pools, got) != cases[i].n)

@@ -16,6 +16,7 @@
 #include "agent/cdi/cdi.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/base/str.h"
 
 static char dir[64], low[80], high[80];
 
@@ -60,7 +61,7 @@ static int ask(const char *names) {
         orlop__device_request__init(&list[n]);
         v[n] = &list[n];
         list[n].name = strchr(w, '=') + 1;
-        list[n].name[-1] = 0;
+        str_writable(list[n].name)[-1] = 0;
         list[n].kind = w;
     }
     arena_fini(&is.arena);

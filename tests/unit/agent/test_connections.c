@@ -63,7 +63,7 @@ static void ask(const char *app, enum net_forget forget) {
     Orlop__TaskSpec task = ORLOP__TASK_SPEC__INIT;
     Orlop__TaskAddress address = ORLOP__TASK_ADDRESS__INIT, *addresses = &address;
     address.address = (uint32_t) *app;
-    task.task = task.app = (char *) (uintptr_t) app;
+    task.task = task.app = app;
     task.addresses = &addresses;
     task.n_addresses = 1;
     if (forget == NET_FORGET_NOTHING)

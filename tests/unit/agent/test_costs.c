@@ -142,7 +142,8 @@ static void ask_cheaply(Orlop__Method what, const ProtobufCMessage *q) {
 
 static void test_a_question_for_usage_looks_at_its_names_once(void **) {
     Orlop__TaskUsageRequest q = ORLOP__TASK_USAGE_REQUEST__INIT;
-    char here[] = "1.1.7", elsewhere[] = "2.1.0", *names[MANY];
+    char here[] = "1.1.7", elsewhere[] = "2.1.0";
+    const char *names[MANY];
     run_with_volumes();
     for (size_t i = 0; i < MANY; i++) names[i] = i < MANY - 2 ? elsewhere : here;
     q.tasks = names;
@@ -431,7 +432,8 @@ static void test_a_halt_saves_no_time_on_a_tenants_links(void **) {
 
 /* `orlop run` leaves thousands, and their image says how much each has. */
 static void test_a_container_that_has_ended_keeps_no_environment(void **) {
-    static char variable[] = "KEY=value", *env[] = {variable};
+    static char variable[] = "KEY=value";
+    static const char *env[] = {variable};
     Orlop__Service own = ORLOP__SERVICE__INIT;
     const struct image_config image = {
         .env = {.v = env, .n = 1}, .cmd = {.v = env, .n = 1}, .user = variable};

@@ -14,7 +14,7 @@
 #include "proto/base/fd.h"
 #include "runtime/criu/parse.h"
 
-static void expect_refusal(char *app, Orlop__Service *s, int code, const char *words) {
+static void expect_refusal(const char *app, Orlop__Service *s, int code, const char *words) {
     Orlop__TaskSpec task = ORLOP__TASK_SPEC__INIT;
     struct criu_programs programs;
     struct err err = {0};
@@ -57,7 +57,8 @@ static void test_admit_names_the_obstacle(void **) {
 }
 
 static void test_other_rights_do_not_get_the_memory(void **) {
-    char dir[] = "/tmp/orlop-criu-XXXXXX", *caps[] = {"NET_ADMIN"};
+    char dir[] = "/tmp/orlop-criu-XXXXXX";
+    const char *caps[] = {"NET_ADMIN"};
     struct err err;
     assert_non_null(mkdtemp(dir));
     auto_fd int folder = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);

@@ -30,8 +30,8 @@ static void client_init(struct client *c, const char *tenant, const char *servic
     c->network.id = c->address.network = 1;
     c->network.subnet = 0x0a500000;
     c->network.prefix_len = 22;
-    c->network.egress = (char *) (uintptr_t) tenant;
-    c->service.egress = (char *) (uintptr_t) service;
+    c->network.egress = tenant;
+    c->service.egress = service;
     c->stored.message = &c->network;
     c->addresses[0] = &c->address;
     c->task.addresses = c->addresses;
@@ -65,7 +65,7 @@ static void test_both_policies_must_allow_a_query(void **) {
 
 static bool uses_server(const char *tenant, const char *service, const char *server) {
     const struct pools pools = POOLS_FIXED;
-    char *listed = (char *) (uintptr_t) server, *used[CHECK_NAMESERVERS_MAX];
+    const char *listed = (char *) (uintptr_t) server, *used[CHECK_NAMESERVERS_MAX];
     struct client c;
     client_init(&c, tenant, service);
     c.service.dns = &listed;

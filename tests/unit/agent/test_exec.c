@@ -251,7 +251,7 @@ static void ask_exec(const char *script, bool tty, bool stdin_open) {
     Orlop__ExecRequest r = ORLOP__EXEC_REQUEST__INIT;
     char sh[] = "sh", c[] = "-c", s[512], task[] = "1.1.1", env[] = "A=new";
     snprintf(s, sizeof s, "%s", script);
-    char *argv[] = {sh, c, s}, *envs[] = {env};
+    const char *argv[] = {sh, c, s}, *envs[] = {env};
     r.task = task;
     r.argv = argv;
     r.n_argv = 3;
@@ -427,7 +427,8 @@ static void test_input_for_a_terminal_that_nobody_has_is_dropped(void **state) {
 static void test_exec_in_a_task_that_does_not_run_is_refused(void **state) {
     (void) state;
     Orlop__ExecRequest r = ORLOP__EXEC_REQUEST__INIT;
-    char task[] = "9.9.9", word[] = "true", *argv[] = {word};
+    char task[] = "9.9.9", word[] = "true";
+    const char *argv[] = {word};
     r.task = task;
     r.argv = argv;
     r.n_argv = 1;

@@ -133,7 +133,8 @@ static int tear_down(void **) {
 
 /* N more tasks of APP, each with a health check every millisecond. */
 static void add(const char *app, int n) {
-    static char none[] = "", word[] = "true", *test[] = {word};
+    static char none[] = "";
+    static const char *test[] = {"true"};
     static struct prepared p = {.merged = {.user = none,
                                            .cwd = none,
                                            .health = {.enabled = true,
@@ -145,7 +146,7 @@ static void add(const char *app, int n) {
     for (; n; n--, t.n_tasks++) {
         size_t i = t.n_tasks;
         orlop__task_spec__init(&t.specs[i]);
-        t.specs[i].app = (char *) (uintptr_t) app;
+        t.specs[i].app = app;
         t.stored[i].spec = &t.specs[i];
         t.stored[i].owner = tenant_of(app);
         t.tasks[i] = (struct task){.st = &t.stored[i], .attempt = 1, .parts.prepared = &p};

@@ -19,7 +19,7 @@ static Orlop__UsageHistoryRequest request(Orlop__UsageHistoryRequest__By by, con
                                           uint32_t steps) {
     Orlop__UsageHistoryRequest q = ORLOP__USAGE_HISTORY_REQUEST__INIT;
     q.by = by;
-    q.app = (char *) (uintptr_t) app;
+    q.app = app;
     q.seconds = steps * STEP_MS / 1000;
     return q;
 }

@@ -95,7 +95,7 @@ static void answer(uint64_t id, const char *task, bool more) {
     Orlop__SandboxList list = ORLOP__SANDBOX_LIST__INIT;
     Orlop__SandboxEntry entry = ORLOP__SANDBOX_ENTRY__INIT, *entries[] = {&entry};
     size_t n;
-    entry.task = (char *) (uintptr_t) task;
+    entry.task = task;
     list.entries = entries;
     list.n_entries = 1;
     list.more = more;

@@ -114,7 +114,7 @@ static void test_ends_while_all_of_us_stand_still(void **) {
 static void test_anchor_ends_it_while_the_keeper_stands_still(void **) {
     Orlop__TaskSpec *t = node_task(&n, "1.6.0", "db", "sleep 1000");
     t->spec->on_partition = ORLOP__SERVICE__ON_PARTITION__STOP;
-    t->spec->pid_mode = (char *) (uintptr_t) "host";
+    t->spec->pid_mode = "host";
     node_want(&n, t);
     node_wait_state(&n, "1.6.0", STATE(RUNNING));
     auto_fd int db = process_of("1.6.0");
@@ -143,7 +143,7 @@ static int start_extended(const char *id, const char *service, uint32_t extra_ms
     Orlop__TaskSpec *t = node_task(&n, id, service, "sleep 1000");
     t->spec->start_needs_lease = true;
     t->spec->lease_extra_ms = extra_ms;
-    if (host_pid) t->spec->pid_mode = (char *) (uintptr_t) "host";
+    if (host_pid) t->spec->pid_mode = "host";
     node_want(&n, t);
     node_wait_state(&n, id, STATE(RUNNING));
     return process_of(id);

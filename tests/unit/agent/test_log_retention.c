@@ -28,7 +28,7 @@ static Orlop__RetainedLog *add(const char *app, uint64_t bytes) {
     Orlop__RetainedLog m = ORLOP__RETAINED_LOG__INIT;
     char task[32];
     snprintf(task, sizeof task, "1.%zu.1", n_logs);
-    m.app = (char *) (uintptr_t) app;
+    m.app = app;
     m.first_unix_ns = m.last_unix_ns = (int64_t) n_logs + 1;
     m.expires_unix_ms = 1000;
     struct retained_log *log = logs[n_logs++] = retained_log_new(task, &m);

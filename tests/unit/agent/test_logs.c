@@ -109,7 +109,8 @@ static void put(struct sink *s, unsigned stream, const char *text, int64_t time)
 
 static void ask_logs(const char *const *tasks, size_t n, bool follow, int32_t tail) {
     Orlop__LogsRequest r = ORLOP__LOGS_REQUEST__INIT;
-    char text[LOGS_AWAKE_MAX + 1][32], *list[LOGS_AWAKE_MAX + 1];
+    char text[LOGS_AWAKE_MAX + 1][32];
+    const char *list[LOGS_AWAKE_MAX + 1];
     for (size_t i = 0; i < n; i++) {
         snprintf(text[i], sizeof text[i], "%s", tasks[i]);
         list[i] = text[i];
@@ -373,7 +374,8 @@ static bool one_refused(void) {
 }
 
 static void follow_many(const char *text) {
-    char names[THEIR_TASKS][32], *list[THEIR_TASKS];
+    char names[THEIR_TASKS][32];
+    const char *list[THEIR_TASKS];
     Orlop__LogsRequest r = ORLOP__LOGS_REQUEST__INIT;
     memset(&many, 0, sizeof many);
     t.state = LOGS_TASK_LIVE;
@@ -419,7 +421,7 @@ static void test_logs_of_a_tenant_leave_readers_to_others(void **state) {
 
 /* REQUESTS of TASKS each, which have no logs yet. */
 static void wait_for_logs(const char *task, size_t requests, size_t tasks, bool onlooker) {
-    char *list[LOGS_TASKS_MAX];
+    const char *list[LOGS_TASKS_MAX];
     Orlop__LogsRequest r = ORLOP__LOGS_REQUEST__INIT;
     struct bus_stream *s;
     for (size_t i = 0; i < tasks; i++) list[i] = (char *) (uintptr_t) task;
@@ -485,7 +487,8 @@ static void begin_long_lines(const char *task) {
 
 /* Somebody follows four logs with long unfinished lines; a tenant follows more of such than there is room for. */
 static void follow_beside_a_tenant(size_t requests, size_t tasks) {
-    char name[] = "2.1.1", *list[LOGS_TASKS_MAX];
+    char name[] = "2.1.1";
+    const char *list[LOGS_TASKS_MAX];
     Orlop__LogsRequest r = ORLOP__LOGS_REQUEST__INIT;
     struct bus_stream *s;
     memset(&many, 0, sizeof many);

@@ -306,8 +306,8 @@ static void test_health_is_probed_and_told(void **state) {
     (void) state;
     Orlop__TaskSpec *t = node_task(&n, "1.6.0", "web", "sleep 1000");
     Orlop__Healthcheck h = ORLOP__HEALTHCHECK__INIT;
-    char *test[] = {(char *) (uintptr_t) "CMD-SHELL",
-                    (char *) (uintptr_t) "[ -e ok ] || { echo it is broken; exit 1; }"};
+    const char *test[] = {(char *) (uintptr_t) "CMD-SHELL",
+                          (char *) (uintptr_t) "[ -e ok ] || { echo it is broken; exit 1; }"};
     h.test = test;
     h.n_test = 2;
     h.interval_ms = 100;
@@ -331,7 +331,8 @@ static void test_health_is_probed_and_told(void **state) {
 /* One status that does not decode would end the session, and every later one. */
 static void test_a_character_that_is_cut_is_told_all_the_same(void **state) {
     (void) state;
-    char name[256] = "a", *test[] = {(char[]){"CMD"}, name};
+    char name[256] = "a";
+    const char *test[] = {(char[]){"CMD"}, name};
     for (size_t i = 1; i < 200; i += 2) memcpy(name + i, "\u00e9", 2);
     Orlop__TaskSpec *t = node_task(&n, "1.6.0", "web", "sleep 1000");
     Orlop__Healthcheck h = ORLOP__HEALTHCHECK__INIT;
@@ -362,7 +363,7 @@ static void test_health_after_a_reboot_does_not_wait_for_the_first_probe(void **
     (void) state;
     Orlop__TaskSpec *t = node_task(&n, "1.6.0", "web", "sleep 1000");
     Orlop__Healthcheck h = ORLOP__HEALTHCHECK__INIT;
-    char *test[] = {(char *) (uintptr_t) "CMD", (char *) (uintptr_t) "true"};
+    const char *test[] = {(char *) (uintptr_t) "CMD", (char *) (uintptr_t) "true"};
     h.test = test;
     h.n_test = 2;
     h.interval_ms = 3600000;
@@ -384,8 +385,8 @@ static void test_health_check_may_print_much(void **state) {
     (void) state;
     Orlop__TaskSpec *t = node_task(&n, "1.6.0", "web", "sleep 1000");
     Orlop__Healthcheck h = ORLOP__HEALTHCHECK__INIT;
-    char *test[] = {(char *) (uintptr_t) "CMD-SHELL",
-                    (char *) (uintptr_t) "dd if=/dev/zero bs=1024 count=1000"};
+    const char *test[] = {(char *) (uintptr_t) "CMD-SHELL",
+                          (char *) (uintptr_t) "dd if=/dev/zero bs=1024 count=1000"};
     h.test = test;
     h.n_test = 2;
     h.interval_ms = 100;

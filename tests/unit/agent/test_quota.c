@@ -393,7 +393,8 @@ static void test_a_new_directory_gets_a_project_without_files_and_keeps_it(void 
 
 /* Its anonymous volumes are of the same project, and others may write to them meanwhile. */
 static void test_a_tenants_root_has_a_limit_while_it_is_mounted(void **state) {
-    char word[] = "x", *command[] = {word};
+    char word[] = "x";
+    const char *command[] = {word};
     Orlop__Resources limits = ORLOP__RESOURCES__INIT;
     Orlop__Service service = ORLOP__SERVICE__INIT;
     Orlop__TaskSpec task = ORLOP__TASK_SPEC__INIT;

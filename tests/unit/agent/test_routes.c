@@ -121,7 +121,8 @@ static void test_tasks_of_the_revision_before_keep_their_port(void **) {
 }
 
 static void test_no_text_of_an_app_becomes_a_command(void **) {
-    static char *const paths[] = {"/a b", "/a;help", "/a\nhelp", "/%[src]", "/${X}", "/a\\", "/<<"};
+    static const char *const paths[] = {"/a b",  "/a;help", "/a\nhelp", "/%[src]",
+                                        "/${X}", "/a\\",    "/<<"};
     struct view v;
     view_init(&v);
     for (size_t i = 0; i < array_len(paths); i++) {

@@ -67,7 +67,7 @@ size_t aview_taken_ports(const struct aview *, Orlop__TakenPort ret[static PORTS
     return 0;
 }
 
-size_t aview_crowded(struct aview *, char *ret[static NET_CROWDED_MAX]) {
+size_t aview_crowded(struct aview *, const char *ret[static NET_CROWDED_MAX]) {
     (void) ret;
     return 0;
 }

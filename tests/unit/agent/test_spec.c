@@ -52,7 +52,7 @@ static struct strv list(struct fixture *f, const char *words) {
     return l;
 }
 
-static void join(char *const *v, size_t n, char *ret) {
+static void join(const char *const *v, size_t n, char *ret) {
     *ret = 0;
     for (size_t i = 0; i < n; i++) {
         if (i) strncat(ret, " ", 2);
@@ -66,7 +66,7 @@ static void test_placeholders_tell_the_tasks_of_a_service_apart(void **state) {
     init(&f);
     Orlop__KeyValue kv[] = {ORLOP__KEY_VALUE__INIT, ORLOP__KEY_VALUE__INIT};
     Orlop__KeyValue *environment[] = {&kv[0], &kv[1]};
-    char *entry[] = {text("/e")};
+    const char *entry[] = {text("/e")};
     kv[0].key = text("PEERS"),
     kv[0].value = text("tasks.{{.Service.Name}} {{ .Task.Name }}@{{.Node.ID}}");
     kv[1].key = text("FORMAT"), kv[1].value = text("{{.Names}} {{.Task.Slot {{");
@@ -101,7 +101,7 @@ static void test_templates_have_what_the_task_has(void **state) {
     Orlop__ContentUse pw = ORLOP__CONTENT_USE__INIT, site = pw, *secrets[] = {&pw},
                       *configs[] = {&site};
     Orlop__Content *contents[] = {content("pw", "s3cret"), content("pw", "{{.Task.Slot}}")};
-    char *env[] = {text("A=1"), text("AB=2=3")};
+    const char *env[] = {text("A=1"), text("AB=2=3")};
     pw.target = text("/run/secrets/pw");
     site.target = text("/etc/site");
     f.service.secrets = secrets, f.service.configs = configs;
@@ -177,8 +177,9 @@ static void test_argv_follows_dockers_rules(void **state) {
 
 /* The processor's time for an image with N variables, each name twice: the least of several tries. */
 static double merge_seconds(size_t n) {
-    static char names[4096][24], *env[array_len(names)];
-    char *entry[] = {text("/e")};
+    static char names[4096][24];
+    static const char *env[array_len(names)];
+    const char *entry[] = {text("/e")};
     double least = 1e9;
     for (size_t i = 0; i < n; i++) {
         snprintf(names[i], sizeof names[i], "V%04u=%d", (unsigned) (i % (n / 2)), i >= n / 2);
@@ -286,11 +287,11 @@ static void test_healthcheck_that_is_too_long_is_refused(void **state) {
     (void) state;
     struct fixture f;
     init(&f);
-    char *command[] = {text("a")};
+    const char *command[] = {text("a")};
     auto_free char *script = mem_alloc(LIMIT_COMMAND_BYTES + 1);
     memset(script, 'x', LIMIT_COMMAND_BYTES);
     script[LIMIT_COMMAND_BYTES] = 0;
-    char *test[] = {text("CMD-SHELL"), script};
+    const char *test[] = {text("CMD-SHELL"), script};
     Orlop__Healthcheck h = ORLOP__HEALTHCHECK__INIT;
     f.service.has_command = true;
     f.service.command = command, f.service.n_command = 1;
@@ -452,7 +453,9 @@ static void expect_resolv_conf(const char *node, const char *search, const char 
                                const char *want) {
     struct fixture f;
     struct buf b;
-    char *domains = text(search), *options = text(option), full[128];
+    const char *domains = text(search);
+    const char *options = text(option);
+    char full[128];
     init(&f);
     buf_init(&b, 4096);
     f.service.network_mode = text("");

@@ -52,7 +52,7 @@ struct wanted {
     Orlop__TaskSpec *tasks[2];
     Orlop__ViewNetwork net, *nets[1];
     Orlop__ViewPeer peer, *peers[1];
-    char *gone[1];
+    const char *gone[1];
 };
 
 /* A set of task "1.5.0" and network 1 from FROM to TO; full when FROM is 0. */
@@ -248,7 +248,7 @@ static void test_store_wanted_survives_with_its_version(void **state) {
     set_inc(s, 3);
     struct wanted m;
     make_wanted(&m, s, 0, 10);
-    char *volumes[] = {text("shop_data")};
+    const char *volumes[] = {text("shop_data")};
     m.w.volumes_gone = volumes;
     m.w.n_volumes_gone = 1;
     take(s, &m);
@@ -434,7 +434,8 @@ static void test_store_takes_any_number_of_changes_in_place(void **state) {
 static void test_store_keeps_nothing_for_another_name(void **state) {
     struct astore *s = open_store("boot-1");
     Orlop__ServiceNetwork network = ORLOP__SERVICE_NETWORK__INIT, *networks[] = {&network};
-    char name[8], *aliases[] = {name};
+    char name[8];
+    const char *aliases[] = {name};
     struct wanted m;
     size_t used = 0;
     (void) state;

@@ -170,7 +170,7 @@ static int append(const char *dir, const char *app, int64_t first_ms, int n) {
     return r;
 }
 
-static Orlop__RouteLogs search(const char *dir, char *app, int64_t since_ms, uint32_t tail,
+static Orlop__RouteLogs search(const char *dir, const char *app, int64_t since_ms, uint32_t tail,
                                struct arena *a) {
     const Orlop__RouteLogsRequest q = {
         .app = app, .service = "web", .since_unix_ms = since_ms, .tail = tail};

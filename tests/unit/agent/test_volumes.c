@@ -509,7 +509,8 @@ static int queue_of_tap(char *app) {
     task.spec = &s;
     for (size_t i = 0; i < array_len(link); i++) {
         orlop__sandbox_link__init(links[i] = &link[i]);
-        snprintf(link[i].host_name = name[i], sizeof name[i], "tap%zu", i);
+        link[i].host_name = name[i];
+        snprintf(name[i], sizeof name[i], "tap%zu", i);
     }
     assert_int_equal(paths_init(&paths, dir, dir, NULL), 0);
     auto_fd int home = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);

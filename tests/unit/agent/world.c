@@ -219,7 +219,7 @@ void world_serves(struct world *w, const char *service, const char *task, bool s
 
 void world_gone(struct world *w, const char *id) {
     Orlop__Wanted set = ORLOP__WANTED__INIT;
-    char *ids[] = {text(id)};
+    const char *ids[] = {text(id)};
     set.tasks_gone = ids;
     set.n_tasks_gone = 1;
     apply_set(w, &set);

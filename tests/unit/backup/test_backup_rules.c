@@ -195,9 +195,8 @@ static void test_untagged_backups_stay_with_their_cluster(void **) {
                                           "'claim=1','owner=b'", "'catalog','backup=2','owner=b'",
                                           "'claim=2','owner=a','adopts-untagged'",
                                           "'catalog','backup=3','owner=a'"};
-    char id_a[] = "a", id_b[] = "b";
-    const Orlop__NodeBackupRequest from_a = {.cluster_id = id_a, .adopt_untagged = true},
-                                   from_b = {.cluster_id = id_b, .adopt_untagged = true};
+    const Orlop__NodeBackupRequest from_a = {.cluster_id = "a", .adopt_untagged = true},
+                                   from_b = {.cluster_id = "b", .adopt_untagged = true};
     const Orlop__BackupRetention policy = {.last = 1};
     const Orlop__BackupInfo *other;
     auto_strv struct strv catalogs = {0}, data = {0};
@@ -211,7 +210,7 @@ static void test_untagged_backups_stay_with_their_cluster(void **) {
     assert_int_equal(backup_check_owner(&index, &from_a, 9, NULL), -ESTALE);
     assert_int_equal(backup_index_expired(&index, &policy, 2, &catalogs, &data, NULL), 0);
     assert_int_equal(catalogs.n, 0);
-    const Orlop__NodeBackupRequest refused = {.cluster_id = id_a, .last_attempt = 1};
+    const Orlop__NodeBackupRequest refused = {.cluster_id = "a", .last_attempt = 1};
     assert_int_equal(backup_select_latest(&index, &refused, &other)->number, 1);
     assert_false(backup_next_ownership_claim(&index, &from_b, &claim));
     assert_true(backup_next_ownership_claim(&index, &from_a, &claim) && claim.generation == 2 &&
@@ -223,7 +222,7 @@ static void test_untagged_backups_stay_with_their_cluster(void **) {
     assert_true(backup_next_ownership_claim(&index, &from_b, &claim) && !claim.adopts_untagged);
     assert_int_equal(backup_select_latest(&index, &from_b, &other)->number, 2);
     assert_int_equal(other->number, 3);
-    const Orlop__NodeBackupRequest restored = {.cluster_id = id_b, .restored = 3};
+    const Orlop__NodeBackupRequest restored = {.cluster_id = "b", .restored = 3};
     assert_int_equal(backup_select_latest(&index, &restored, &other)->number, 3);
 }
 
@@ -346,9 +345,8 @@ static void test_restic_messages_become_one_printable_line(void **) {
 }
 
 static void test_failed_backups_are_retried_and_become_overdue(void **) {
-    char daily[] = "@daily";
     const int64_t minute = 60000;
-    Orlop__BackupSettings settings = {.schedule = daily, .since_unix_ms = DAY_MS / 2};
+    Orlop__BackupSettings settings = {.schedule = "@daily", .since_unix_ms = DAY_MS / 2};
     Orlop__BackupRecord record = {.attempt_unix_ms = DAY_MS / 2, .failures = 1};
     const Orlop__BackupState m = {.settings = &settings, .record = &record};
     assert_int_equal(backups_next_ms(&m), DAY_MS); /* a manual backup is not retried */

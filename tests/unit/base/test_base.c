@@ -396,8 +396,9 @@ static void test_paths_init_checks_and_derives(void **state) {
 }
 
 static void test_joined_words_are_cut_behind_a_character(void **state) {
-    char one[] = "sh", two[] = "-c", three[] = "\u00e9\u00e9", *words[] = {one, two, three},
-         text[16];
+    char one[] = "sh", two[] = "-c", three[] = "\u00e9\u00e9";
+    const char *words[] = {one, two, three};
+    char text[16];
     (void) state;
     str_join(words, 3, text, sizeof text);
     assert_string_equal(text, "sh -c \u00e9\u00e9");

@@ -133,7 +133,7 @@ static void status(struct fake *f, struct bus_stream *s, const uint8_t *body, si
 
 static void why(struct bus_stream *s) {
     static char line[] = "web is not there because of a test";
-    char *lines[] = {line};
+    const char *lines[] = {line};
     Orlop__WhyAnswer a = ORLOP__WHY_ANSWER__INIT;
     a.lines = lines;
     a.n_lines = 1;
@@ -194,10 +194,11 @@ static void volumes(struct bus_stream *s) {
 
 /* What a plain node may invent. */
 static void invented_images(struct fake *f, struct bus_stream *s) {
-    static char *many[70000];
+    static const char *many[70000];
     Orlop__ImageInfo one = ORLOP__IMAGE_INFO__INIT, *list = &one;
     Orlop__ImageListAnswer a = ORLOP__IMAGE_LIST_ANSWER__INIT;
-    char wide[FAKE_INVENTED_LEN + 1] = "", *names[] = {(char[]){"a"}, wide, (char[]){"b"}};
+    char wide[FAKE_INVENTED_LEN + 1] = "";
+    const char *names[] = {"a", wide, "b"};
     one.digest = (char[]){"sha256:\033[2J\n123456\u20ac"};
     one.arch = memset(wide, 'w', FAKE_INVENTED_LEN);
     for (size_t i = 0; i < array_len(many); i++) many[i] = names[0];
@@ -231,7 +232,7 @@ static void create_network(struct bus_stream *s, const uint8_t *body, size_t len
 /* "proxy" and "old" are of no app, and "old" is unused; so is that of app "shop". */
 static void networks(struct bus_stream *s) {
     static char names[][2][16] = {{"old", ""}, {"proxy", ""}, {"shop_default", "shop"}};
-    static char *users[] = {names[2][1]};
+    static const char *users[] = {names[2][1]};
     Orlop__NetworkInfo v[array_len(names)], *list[array_len(names)];
     Orlop__NetworkListAnswer a = ORLOP__NETWORK_LIST_ANSWER__INIT;
     for (size_t i = 0; i < array_len(names); i++) {
@@ -451,7 +452,8 @@ static void import_data(void *ctx, struct bus_stream *s, const uint8_t *body, si
 static void import_end(void *ctx, struct bus_stream *s) {
     static char digest[] = "sha256:abc";
     Orlop__ImageInfo a = ORLOP__IMAGE_INFO__INIT;
-    static char invented[] = "a\033[2J", *names[] = {invented};
+    static char invented[] = "a\033[2J";
+    static const char *names[] = {invented};
     a.digest = digest;
     if (((struct fake *) ctx)->imported == 1) { /* as a plain node may */
         a.digest = a.os = a.arch = a.platforms = invented;
@@ -510,7 +512,8 @@ static void on_copy(struct bus_stream *s) {
 /* A node whose reasons would clear the screen. False: it has none for METHOD. */
 static bool answer_loudly(const struct fake *f, struct bus_stream *s, uint32_t method,
                           const uint8_t *body, size_t len) {
-    static char reason[] = "no\033[2J", web[] = "web", *stays[] = {reason};
+    static char reason[] = "no\033[2J", web[] = "web";
+    static const char *stays[] = {reason};
     Orlop__Inventory has = ORLOP__INVENTORY__INIT;
     Orlop__NodeInfo n = ORLOP__NODE_INFO__INIT, *ns = &n;
     Orlop__NodeListAnswer all = ORLOP__NODE_LIST_ANSWER__INIT;

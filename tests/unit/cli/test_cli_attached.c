@@ -64,7 +64,7 @@ static void test_attached_ends_as_it_is_asked_for(void **) {
         {ORLOP__TASK_STATE__RUNNING, ORLOP__TASK_STATE__COMPLETE, ATTACHED_FAILURE, false, 0},
         {ORLOP__TASK_STATE__COMPLETE, ORLOP__TASK_STATE__FAILED, ATTACHED_FAILURE, true, 3},
     };
-    char *names[] = {service};
+    const char *names[] = {service};
     const struct strv web = {.v = names, .n = 1}, none = {0};
     for (size_t i = 0; i < array_len(cases); i++) {
         struct app a, before;
@@ -84,7 +84,7 @@ static void test_attached_ends_as_it_is_asked_for(void **) {
 }
 
 static void test_attached_ends_when_nothing_can_come(void **) {
-    char *names[] = {service};
+    const char *names[] = {service};
     const struct strv web = {.v = names, .n = 1}, none = {0};
     struct attached how = {.services = &web, .shown = &web, .jobs = &none};
     struct app a;

@@ -40,7 +40,7 @@ static void test_a_folder_or_services_are_built_by_what_is_there(void **) {
     assert_int_equal(strv_add(&services, "web") + strv_add(&services, "db"), 0);
     const struct {
         const struct build_dir_options *o;
-        char *operands[3];
+        const char *operands[3];
         const struct strv *services;
         enum build_dir_choice choice;
     } cases[] = {
@@ -75,13 +75,13 @@ static bool has(const struct strv *l, const char *option, const char *value) {
 }
 
 static void test_call_keeps_secrets_out_of_the_arguments(void **) {
-    char *args_in[] = {(char[]){"TOKEN=hidden"},
-                       (char[]){"PATH=/x"},
-                       (char[]){"GODEBUG=x"},
-                       (char[]){"GOOGLE_API_KEY=hidden"},
-                       (char[]){"SSH_PRIVATE_KEY=hidden"},
-                       (char[]){"REGISTRY_PASSWORD=hidden"},
-                       NULL};
+    const char *args_in[] = {(char[]){"TOKEN=hidden"},
+                             (char[]){"PATH=/x"},
+                             (char[]){"GODEBUG=x"},
+                             (char[]){"GOOGLE_API_KEY=hidden"},
+                             (char[]){"SSH_PRIVATE_KEY=hidden"},
+                             (char[]){"REGISTRY_PASSWORD=hidden"},
+                             NULL};
     struct compose_build_secret secrets[] = {{"a", "/file", NULL}, {"b", NULL, "hidden"}};
     const struct compose_build b = {.image = "x",
                                     .context = "/c",
@@ -290,6 +290,7 @@ static void test_a_tenants_image_is_no_base_unless_it_is_named(void **) {
     if (geteuid() != 0) skip();
     assert_non_null(mkdtemp(dir));
     auto_free char *diff = mem_printf("sha256:%064d", 1), *away = mem_printf("sha256:%064d", 2);
+    const char *layers[] = {diff};
     auto_free char *theirs = blob_in(dir, mem_strdup("[1]"), true);
     auto_free char *ours = blob_in(dir, mem_strdup("[2]"), false);
     auto_free char *tenants = image_in(dir, diff, theirs, "\"/etc\":{}", true);
@@ -298,7 +299,7 @@ static void test_a_tenants_image_is_no_base_unless_it_is_named(void **) {
     for (size_t i = 0; i < IMAGES; i++) {
         orlop__image_info__init(each[i] = &infos[i]);
         infos[i].digest = i == OURS ? own : i == TENANTS ? tenants : away;
-        infos[i].layers = &diff;
+        infos[i].layers = layers;
         infos[i].n_layers = 1;
     }
     const Orlop__ImageListAnswer all = {.images = each + TENANTS, .n_images = 2},
@@ -315,6 +316,7 @@ static void test_a_pulled_image_is_no_base_unless_from_names_it(void **) {
     Orlop__ImageInfo infos[2], *each[2];
     assert_non_null(mkdtemp(dir));
     auto_free char *diff = mem_printf("sha256:%064d", 1);
+    const char *layers[] = {diff};
     auto_free char *wrong = blob_in(dir, mem_strdup("[1]"), false);
     auto_free char *right = blob_in(dir, mem_strdup("[2]"), false);
     auto_free char *other = image_in(dir, diff, wrong, "\"/etc\":{}", false);
@@ -323,7 +325,7 @@ static void test_a_pulled_image_is_no_base_unless_from_names_it(void **) {
     for (size_t i = 0; i < array_len(infos); i++) {
         orlop__image_info__init(each[i] = &infos[i]);
         infos[i].digest = i ? base : other;
-        infos[i].layers = &diff;
+        infos[i].layers = layers;
         infos[i].n_layers = 1;
     }
     const Orlop__ImageListAnswer all = {.images = each, .n_images = array_len(each)};
@@ -360,9 +362,9 @@ static void test_a_list_says_neither_names_nor_layers(void **) {
     Orlop__ImageInfo said = ORLOP__IMAGE_INFO__INIT;
     Orlop__ImageListAnswer all = ORLOP__IMAGE_LIST_ANSWER__INIT;
     said.digest = digest;
-    said.layers = (char *[]){layer, path};
+    said.layers = (const char *[]){layer, path};
     said.n_layers = 2;
-    said.names = (char *[]){(char[]){"debian"}};
+    said.names = (const char *[]){(char[]){"debian"}};
     said.n_names = all.n_images = 1;
     all.images = (Orlop__ImageInfo *[]){&said};
     build_base_sanitize_image_list(&b, &all, &a);

@@ -24,7 +24,9 @@ enum { WORDS_MAX = 16, PAGE_MAX = 1 << 20 };
 static struct completions ask(const char *line) {
     struct cli cli = {.run_dir = "/nonexistent", .state_dir = "/nonexistent"};
     struct completions found = {0};
-    char copy[256], *words[WORDS_MAX], *at = copy;
+    char copy[256];
+    const char *words[WORDS_MAX];
+    char *at = copy;
     int n = 0;
     snprintf(copy, sizeof copy, "%s", line);
     for (bool more = true; more; n++) {

@@ -87,8 +87,8 @@ static int put_file(void *, const char *, const char *content, struct err *err) 
     return 0;
 }
 
-static char *const contexts[] = {(char[]){"base=docker-image://busybox"}, (char[]){"more=/dir"},
-                                 NULL};
+static const char *const contexts[] = {(char[]){"base=docker-image://busybox"},
+                                       (char[]){"more=/dir"}, NULL};
 static const struct dockerfile_ops asks = {.architecture = "amd64",
                                            .contexts = contexts,
                                            .digest = digest,
@@ -218,7 +218,7 @@ static bool changes_cache_key(char *argument) {
     static const char text[] = "FROM a\nARG V\nRUN x\n";
     struct dockerfile_ops with = asks;
     struct dockerfile before, after;
-    with.arguments = (char *[]){argument, NULL};
+    with.arguments = (const char *[]){argument, NULL};
     assert_int_equal(dockerfile_translate(text, &asks, &before, NULL), 0);
     assert_int_equal(dockerfile_translate(text, &with, &after, NULL), 0);
     bool changed = !str_eq(buf_str(&before.text), buf_str(&after.text));

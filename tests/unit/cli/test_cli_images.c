@@ -20,23 +20,20 @@ static const int64_t now_ms = 1000000L * HOUR_MS;
 /* What FILTERS, with spaces between them, leave: names, and digits of digests without one. */
 static const char *left_by(const char *filters, int *ret_code) {
     static char out[256];
-    static char one[] = "sha256:1111111111111111111111111111111111111111111111111111111111111111",
-                two[] = "sha256:2222222222222222222222222222222222222222222222222222222222222222",
-                three[] = "sha256:3333333333333333333333333333333333333333333333333333333333333333";
-    char *names[] = {"web:1", "ghcr.io/me/web:2"}, *db[] = {"db:1"},
-         *labels[] = {"tier=back", "a="};
+    const char *names[] = {"web:1", "ghcr.io/me/web:2"}, *db[] = {"db:1"},
+               *labels[] = {"tier=back", "a="};
     Orlop__ImageInfo a = ORLOP__IMAGE_INFO__INIT, b = a, c = a;
-    a.digest = one;
+    a.digest = "sha256:1111111111111111111111111111111111111111111111111111111111111111";
     a.names = names;
     a.n_names = 2;
     a.created_unix_ms = now_ms - 30L * HOUR_MS;
-    b.digest = two;
+    b.digest = "sha256:2222222222222222222222222222222222222222222222222222222222222222";
     b.names = db;
     b.n_names = 1;
     b.labels = labels;
     b.n_labels = 2;
     b.created_unix_ms = now_ms - 20L * HOUR_MS;
-    c.digest = three;
+    c.digest = "sha256:3333333333333333333333333333333333333333333333333333333333333333";
     c.created_unix_ms = now_ms - 10L * HOUR_MS;
     Orlop__ImageInfo *all[] = {&a, &b, &c};
     Orlop__ImageListAnswer list = ORLOP__IMAGE_LIST_ANSWER__INIT;
@@ -104,7 +101,7 @@ static void test_what_is_no_filter_is_refused(void **) {
         {"dangling=0", false, true},  {"dangling=true", true, true},
     };
     for (size_t i = 0; i < array_len(cases); i++) {
-        const struct strv texts = {.v = (char **) (uintptr_t) &cases[i].text, .n = 1};
+        const struct strv texts = {.v = (const char **) (uintptr_t) &cases[i].text, .n = 1};
         int r = image_filter_check(&u, &texts, cases[i].unnamed);
         if ((r == 0) != cases[i].ok) fail_msg("%s: %d", cases[i].text, r);
     }

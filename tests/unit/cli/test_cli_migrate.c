@@ -335,7 +335,8 @@ static void test_no_image_chooses_an_env_file(void **) {
 
 /* The file that was described, with db's secret s as DECLARED. */
 static bool secret_differs(const char *declared) {
-    char path[] = "/tmp/orlop-migrate-XXXXXX", *files[] = {path};
+    char path[] = "/tmp/orlop-migrate-XXXXXX";
+    const char *files[] = {path};
     const struct cli cli = {.project.files = {.v = files, .n = 1}};
     struct source s;
     bool differs = false;

@@ -11,7 +11,7 @@
 
 #include "cli/node/source/redact.h"
 
-static const char *redacted(const char *text, char *value, bool is_file) {
+static const char *redacted(const char *text, const char *value, bool is_file) {
     static char copy[200];
     Orlop__Variable v = ORLOP__VARIABLE__INIT, *list[] = {&v};
     Orlop__AppVariables m = ORLOP__APP_VARIABLES__INIT;

@@ -96,17 +96,16 @@ static void test_templates_that_are_wrong_are_refused(void **) {
 }
 
 static void test_a_container_is_shown_as_docker_shows_it(void **) {
-    char name[] = "shop-web-1", web[] = "web", shop[] = "shop", key[] = "tier", value[] = "front",
-         command[] = "sh -c 'echo web is up; sleep inf'", ip[] = "127.0.0.1";
     Orlop__TaskInfo t = ORLOP__TASK_INFO__INIT;
     Orlop__KeyValue label = ORLOP__KEY_VALUE__INIT, *labels[] = {&label};
     Orlop__Port port = ORLOP__PORT__INIT, *ports[] = {&port};
     Orlop__TaskStatus status = ORLOP__TASK_STATUS__INIT;
     status.state = ORLOP__TASK_STATE__RUNNING;
     t.status = &status;
-    label.key = key, label.value = value;
-    port.host_ip = ip, port.published = 8080, port.target = 80;
-    t.name = name, t.service = web, t.app = shop, t.command = command, t.slot = 1;
+    label.key = "tier", label.value = "front";
+    port.host_ip = "127.0.0.1", port.published = 8080, port.target = 80;
+    t.name = "shop-web-1", t.service = "web", t.app = "shop",
+    t.command = "sh -c 'echo web is up; sleep inf'", t.slot = 1;
     t.labels = labels, t.n_labels = 1, t.ports = ports, t.n_ports = 1;
     const struct rows rows = {.fields = docker_fields};
     json_t *given = docker_container_row(&t, NULL), *row = rows_format_fields(&rows, given);

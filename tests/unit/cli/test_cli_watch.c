@@ -226,7 +226,7 @@ static bool is_packed_after(const char *dir, const char *top, const char *swappe
     snprintf(path, sizeof path, "%s/%s", dir, name);
     const struct compose_watch what = {
         .path = watched, .target = "/app", .ignore = none, .include = none};
-    const struct strv changed = {.v = (char *[]){path}, .n = 1};
+    const struct strv changed = {.v = (const char *[]){path}, .n = 1};
     auto_fd int out = memfd_create("tar", MFD_CLOEXEC), at = open(dir, O_PATH | O_CLOEXEC);
     assert_int_equal(trigger_init(&t, "web", &what, NULL, NULL), 0);
     if (swapped) {

@@ -242,7 +242,8 @@ static size_t service_of(const char *text, const char *service, bool alone, uint
     struct arena a;
     Orlop__App *app = NULL;
     const char *missing;
-    char name[] = "/tmp/compose-part-XXXXXX", *names[] = {(char *) (uintptr_t) service};
+    char name[] = "/tmp/compose-part-XXXXXX";
+    const char *names[] = {(char *) (uintptr_t) service};
     int fd = mkostemp(name, O_CLOEXEC);
     assert_int_equal(write(fd, text, strlen(text)), (ssize_t) strlen(text));
     close(fd);
@@ -303,7 +304,8 @@ static void test_select_keeps_the_order_of_the_file(void **state) {
                                "  web: {image: w, depends_on: [db]}\n";
     int r;
     struct compose_project *p = load_text(text, sizeof text - 1, &r);
-    char web[] = "web", *names[] = {web};
+    char web[] = "web";
+    const char *names[] = {web};
     const char *missing;
     struct strv services = {0};
     assert_int_equal(r, 0);

@@ -39,7 +39,7 @@ static void free_outcome(struct outcome *o) {
     compose_project_free(o->project);
 }
 
-static void put_words(FILE *f, const char *name, char **v) {
+static void put_words(FILE *f, const char *name, const char **v) {
     for (size_t i = 0; v && v[i]; i++) fprintf(f, "%s %s\n", name, v[i]);
 }
 

@@ -92,7 +92,8 @@ static void tell_routes(const Orlop__Service *s, struct buf *out) {
 }
 
 static void tell(const char *service, struct buf *out) {
-    char name[40], *files[] = {name};
+    char name[40];
+    const char *files[] = {name};
     auto_fd int fd = memfd_create("compose", MFD_CLOEXEC);
     assert_true(dprintf(fd, "services:\n  a:\n    image: x\n    %s\n", service) > 0);
     snprintf(name, sizeof name, "/proc/self/fd/%d", fd);

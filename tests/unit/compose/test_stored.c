@@ -99,7 +99,8 @@ static void test_precedence(void **) {
         assert_string_equal(value_of("REF"), "stored-$b 'x'\n");
     }
 
-    const struct compose_options named = {.env_files = {.v = (char *[]){"named.env"}, .n = 1}};
+    const struct compose_options named = {
+        .env_files = {.v = (const char *[]){"named.env"}, .n = 1}};
     assert_int_equal(load(named, yaml, dotenv, values), 0);
     assert_string_equal(value_of("REF"), "named-$b 'x'\n");
 
@@ -179,7 +180,7 @@ static void test_name_that_needs_a_variable(void **) {
 static int load_encrypted(enum compose_sops_values reading, char *text) {
     const struct compose_options o = {.decrypt = decrypt,
                                       .sops_values = reading,
-                                      .files = {.v = (char *[]){"/dev/null"}, .n = 1},
+                                      .files = {.v = (const char *[]){"/dev/null"}, .n = 1},
                                       .more = WEB("env_file: x.env"),
                                       .project_name = "shop",
                                       .stored = stored,

@@ -25,7 +25,8 @@ int sandbox_tests(const struct CMUnitTest *tests, size_t n);
 
 struct exec_case {
     Orlop__KeeperExec exec;
-    char *argv[4], *env[2], script[1024];
+    const char *argv[4];
+    char *env[2], script[1024];
     int fds[2]; /* for exec.keep_fds */
     size_t n_fds;
 };

@@ -12,8 +12,9 @@ static char bundle[96];
 
 /* A shell of the host as hook; $B is the bundle. Static: a sandbox has no heap of ours. */
 static char shell[] = "/bin/sh", dash_c[] = "-c", variable[128];
-static char *args[] = {shell, dash_c, NULL, NULL}, *env[] = {variable, NULL};
-static char preload[] = "LD_PRELOAD=/evil.so", *container_env[] = {preload};
+static const char *args[] = {shell, dash_c, NULL, NULL}, *env[] = {variable, NULL};
+static char preload[] = "LD_PRELOAD=/evil.so";
+static const char *container_env[] = {preload};
 static Orlop__SandboxHook hook, *hooks[] = {&hook, &hook};
 
 static void set_up_bundle(void) {

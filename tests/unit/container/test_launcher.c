@@ -82,7 +82,7 @@ static void test_launcher_forgets_the_request(void **state) {
     secret[7] = (char) ('A' + getpid() % 20);
     const char key = secret[7];
     rig_spec_init(&rig, &s, SH("echo ${hidden:+is there}"));
-    s.spec.env = (char *[]){secret};
+    s.spec.env = (const char *[]){secret};
     s.spec.n_env = 1;
     assert_int_equal(rig_spawn(&rig, &s, &p, NULL), 0);
     secret[7] = 0;
@@ -135,7 +135,8 @@ static void test_launcher_takes_as_many_words_as_exec_does(void **state) {
     (void) state;
     need_rig();
     enum { WORDS = 3000, LONG = 100000 };
-    static char *argv[WORDS + 4], text[LONG];
+    static const char *argv[WORDS + 4];
+    static char text[LONG];
     struct rig_spec s;
     char number[] = "12345";
     memset(text, 'x', sizeof text - 1);

@@ -39,6 +39,7 @@
 #include "manifest.pb-c.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "proto/platform/os_names.h"
 #include "proto/platform/sys.h"
 #include "runtime/container/prepare.h"
@@ -53,14 +54,14 @@ static const uint64_t docker14 = 0xa80425fb;
 /* --- names --- */
 
 static uint64_t caps_of(const char *const *add, const char *const *drop, int *ret) {
-    char *a[4] = {NULL}, *d[4] = {NULL};
+    const char *a[4] = {NULL}, *d[4] = {NULL};
     size_t na = 0, nd = 0;
     for (; add && add[na]; na++) a[na] = strdup(add[na]);
     for (; drop && drop[nd]; nd++) d[nd] = strdup(drop[nd]);
     uint64_t caps = 0;
     *ret = prepare_caps(a, na, d, nd, &caps, NULL);
-    while (na) free(a[--na]);
-    while (nd) free(d[--nd]);
+    while (na) free(str_writable(a[--na]));
+    while (nd) free(str_writable(d[--nd]));
     return caps;
 }
 
@@ -513,7 +514,10 @@ static void test_seccomp_calls_newer_than_a_profile_are_not_there(void **state) 
              {"SCMP_ACT_ALLOW", ALLOW},
              {"SCMP_ACT_LOG", (int) SECCOMP_RET_LOG}};
     char allow[] = "SCMP_ACT_ALLOW", read[] = "read", newest[] = "openat2", cap[] = "CAP_SYS_ADMIN";
-    char *names[] = {read}, *others[] = {newest}, *caps[] = {cap}, usual[24];
+    const char *names[] = {read};
+    const char *others[] = {newest};
+    const char *caps[] = {cap};
+    char usual[24];
     Orlop__SeccompCondition in = ORLOP__SECCOMP_CONDITION__INIT;
     Orlop__SeccompRule a = ORLOP__SECCOMP_RULE__INIT, b = a, *rules[] = {&a, &b};
     Orlop__SeccompProfile p = ORLOP__SECCOMP_PROFILE__INIT;

@@ -375,7 +375,8 @@ static void test_a_32_bit_image_is_refused_with_the_reason(void **) {
 
 static void test_a_tenant_gets_only_shared_credentials(void **) {
     static const struct fetch_login login;
-    char host[] = "Shared.lan:5000", *hosts[] = {host};
+    char host[] = "Shared.lan:5000";
+    const char *hosts[] = {host};
     const struct fetch_settings s = {.shared = {.v = hosts, .n = 1}};
     struct fetch_endpoint e[] = {{.host = "shared.lan:5000", .login = &login},
                                  {.host = "shared.lan", .login = &login}};

@@ -159,7 +159,7 @@ static void send_start(struct host *h, const char *const *argv, bool tty) {
     Orlop__SandboxSpec spec = ORLOP__SANDBOX_SPEC__INIT;
     Orlop__GuestStart s = ORLOP__GUEST_START__INIT;
     Orlop__GuestDown m = ORLOP__GUEST_DOWN__INIT;
-    char *words[8] = {NULL};
+    const char *words[8] = {NULL};
     while (argv[spec.n_argv]) {
         words[spec.n_argv] = (char *) argv[spec.n_argv];
         spec.n_argv++;
@@ -176,7 +176,7 @@ static void send_start(struct host *h, const char *const *argv, bool tty) {
 static void send_exec(struct host *h, uint64_t number, const char *script, bool tty) {
     Orlop__KeeperExec e = ORLOP__KEEPER_EXEC__INIT;
     Orlop__GuestDown m = ORLOP__GUEST_DOWN__INIT;
-    char *words[] = {(char *) "/bin/sh", (char *) "-c", (char *) script};
+    const char *words[] = {(char *) "/bin/sh", (char *) "-c", (char *) script};
     e.argv = words;
     e.n_argv = 3;
     e.tty = tty;

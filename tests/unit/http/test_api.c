@@ -219,7 +219,7 @@ static void send_container(struct bus_stream *s) {
 static void send_changes(struct bus_stream *s) {
     Orlop__TaskUsage one = ORLOP__TASK_USAGE__INIT;
     Orlop__TaskUsageAnswer m = ORLOP__TASK_USAGE_ANSWER__INIT;
-    one.changes = (char *[]){(char[]){"\u00e9/x"}, (char[]){"A/y"}};
+    one.changes = (const char *[]){(char[]){"\u00e9/x"}, (char[]){"A/y"}};
     one.n_changes = 2;
     m.tasks = (Orlop__TaskUsage *[]){&one};
     m.n_tasks = 1;

@@ -396,7 +396,7 @@ static void test_the_network_of_an_address_is_found_among_many(void **) {
     struct docker_index x;
     for (size_t i = 0; i < array_len(subnets); i++) {
         orlop__network_info__init(&networks[i]);
-        networks[i].subnet = (char *) (uintptr_t) subnets[i];
+        networks[i].subnet = subnets[i];
         all[i] = &networks[i];
     }
     a.networks = all, a.n_networks = array_len(subnets);

@@ -59,7 +59,7 @@ static void on_request(void *ctx, struct bus_conn *, struct bus_stream *s, uint3
     m.time_unix_ms = f->scheduler_ms ? f->scheduler_ms : clock_unix_ms();
     m.ca = ca.name;
     m.cas = f->signs->cert;
-    m.role = (char *) (uintptr_t) "node";
+    m.role = "node";
     bus_respond_pb(s, &m.base);
     arena_fini(&a);
     if (f->asked != f->rotate_at) return;

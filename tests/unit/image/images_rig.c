@@ -266,7 +266,7 @@ int call(struct rig *r, struct call *q, uint32_t method, const ProtobufCMessage 
     return q->err.code;
 }
 
-int import(struct rig *r, struct call *q, char *name, const struct buf *tar) {
+int import(struct rig *r, struct call *q, const char *name, const struct buf *tar) {
     Orlop__ImageImportRequest m = ORLOP__IMAGE_IMPORT_REQUEST__INIT;
     m.name = name;
     return call(r, q, ORLOP__METHOD__IMAGE_IMPORT, &m.base, tar);

@@ -97,7 +97,7 @@ void call_start(struct rig *r, struct call *q, uint32_t method, const ProtobufCM
 /* A call to its end; the code. */
 int call(struct rig *r, struct call *q, uint32_t method, const ProtobufCMessage *m,
          const struct buf *data);
-int import(struct rig *r, struct call *q, char *name, const struct buf *tar);
+int import(struct rig *r, struct call *q, const char *name, const struct buf *tar);
 int ref_call(struct rig *r, struct call *q, uint32_t method, char *name, bool force);
 void rootfs(struct buf *tar, size_t bytes);
 /* Its registry is a socket of ours on which nobody listens. */

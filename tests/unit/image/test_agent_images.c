@@ -425,7 +425,7 @@ static void test_who_takes_slowly_keeps_no_other_from_an_image(void **state) {
     struct bus_stream *s;
     Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
     Orlop__ImageSaveRequest save = ORLOP__IMAGE_SAVE_REQUEST__INIT;
-    char *name = (char[]){"app"};
+    const char *name = (char[]){"app"};
     rootfs(&tar, 2 * BUS_WINDOW);
     assert_int_equal(import(r, &q, name, &tar), 0);
     assert_int_equal(image_inspect(r->store.store, name, &here, NULL), 0);
@@ -640,7 +640,8 @@ static void test_a_filtered_prune_spares_what_it_does_not_name(void **state) {
     struct call q = {0}, spares = {0}, removes = {0};
     struct image_info info;
     struct buf tar;
-    char digest[IMAGE_DIGEST_MAX], *only[] = {digest};
+    char digest[IMAGE_DIGEST_MAX];
+    const char *only[] = {digest};
     rootfs(&tar, 1024);
     if (import(r, &q, (char[]){"app"}, &tar) != 0) fail_msg("%s", q.err.text);
     prune.all = prune.filtered = true;

@@ -304,7 +304,7 @@ static void test_full_disk_takes_what_a_registry_gives_again(void **state) {
     struct test_store *t = store_of(state);
     char file[IMAGE_DIGEST_MAX], old[IMAGE_DIGEST_MAX], older[IMAGE_DIGEST_MAX],
         kept[IMAGE_DIGEST_MAX], tagged[IMAGE_DIGEST_MAX];
-    char *keep[] = {kept};
+    const char *keep[] = {kept};
     struct image_prune p = {.keep = keep, .n_keep = 1, .unused_ms = 3600000};
     put(t, "file", "1", file);
     put(t, "old", "2", old);
@@ -340,7 +340,7 @@ static void test_the_store_remembers_superseded_images_until_they_are_held_again
     /* Old revisions hold both. */
     int64_t since_ms = 1;
     struct map superseded = {0};
-    char *keep[] = {revived, gone};
+    const char *keep[] = {revived, gone};
     struct image_prune p = {
         .keep = keep, .n_keep = 2, .garbage = IMAGE_GARBAGE_EXPIRED, .superseded = &superseded};
     assert_int_equal(map_set(&superseded, gone, &since_ms), 0);

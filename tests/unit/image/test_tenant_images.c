@@ -115,7 +115,7 @@ static void test_images_in_use_do_not_fill_the_index(void **state) {
 
 static int take_for(struct rig *r, const char *tenant, uint64_t bytes, struct registry *g,
                     bool has_run) {
-    const struct strv digests = {.v = (char *[]){g->digest}, .n = 1};
+    const struct strv digests = {.v = (const char *[]){g->digest}, .n = 1};
     const struct image_quota share = {.tenant = tenant, .bytes = bytes};
     return image_quota_charge(r->store.store, &share, &digests, has_run, NULL);
 }

@@ -93,7 +93,7 @@ static int spawn(char **argv, char **envp, const int stdio[3], const struct cont
 }
 
 /* Not on the heap: the child has none of the keeper's. */
-static char **terminated(char **v, size_t n, char *out[static STRINGS_MAX]) {
+static char **terminated(const char **v, size_t n, char *out[static STRINGS_MAX]) {
     ensure(n < STRINGS_MAX);
     if (n) memcpy(out, v, n * sizeof *out);
     out[n] = NULL;

@@ -231,8 +231,8 @@ Orlop__KeeperMessage *node_call(struct node *n, Orlop__KeeperRequest *req, const
 
 Orlop__KeeperMessage *node_sh(struct node *n, const char *task, uint32_t attempt,
                               const char *script) {
-    char *argv[] = {strdup("/bin/sh"), strdup("-c"), strdup(script)};
-    char *env[] = {strdup("PATH=/usr/bin:/bin")};
+    const char *argv[] = {strdup("/bin/sh"), strdup("-c"), strdup(script)};
+    const char *env[] = {strdup("PATH=/usr/bin:/bin")};
     Orlop__SandboxSpec s = ORLOP__SANDBOX_SPEC__INIT;
     Orlop__KeeperRequest r = ORLOP__KEEPER_REQUEST__INIT;
     s.task = strdup(task);
@@ -251,10 +251,10 @@ Orlop__KeeperMessage *node_sh(struct node *n, const char *task, uint32_t attempt
     int root = open("/", O_PATH | O_CLOEXEC);
     Orlop__KeeperMessage *m = node_call(n, &r, &root, 1);
     close(root);
-    for (size_t i = 0; i < 3; i++) free(argv[i]);
-    free(env[0]);
-    free(s.task);
-    free(s.cgroup);
+    for (size_t i = 0; i < 3; i++) free(str_writable(argv[i]));
+    free(str_writable(env[0]));
+    free(str_writable(s.task));
+    free(str_writable(s.cgroup));
     return m;
 }
 
@@ -266,7 +266,7 @@ Orlop__KeeperMessage *node_task(struct node *n, Orlop__KeeperRequest__WhatCase w
     r.what_case = what;
     r.close = &t; /* close and forget share the union's place and type */
     Orlop__KeeperMessage *m = node_call(n, &r, NULL, 0);
-    free(t.task);
+    free(str_writable(t.task));
     return m;
 }
 

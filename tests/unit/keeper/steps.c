@@ -49,7 +49,7 @@ pid_t start_t1(struct node *n, const char *script) {
 void start_exec(struct node *n, const char *script, int *ret_in, int *ret_out) {
     char sh[] = "/bin/sh", c[] = "-c", task[] = T1;
     auto_free char *copy = strdup(script);
-    char *argv[] = {sh, c, copy};
+    const char *argv[] = {sh, c, copy};
     int in[2], out[2];
     assert_int_equal(pipe2(in, O_CLOEXEC) + pipe2(out, O_CLOEXEC), 0);
     Orlop__KeeperRequest r = ORLOP__KEEPER_REQUEST__INIT;

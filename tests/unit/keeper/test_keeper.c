@@ -108,7 +108,7 @@ static void test_start_of_a_missing_command_fails_with_its_phase(void **state) {
     struct node n;
     node_start(&n);
     char command[] = "/no/such/command", task[] = T1, cgroup[] = "none";
-    char *argv[] = {command};
+    const char *argv[] = {command};
     Orlop__SandboxSpec s = ORLOP__SANDBOX_SPEC__INIT;
     Orlop__KeeperRequest r = ORLOP__KEEPER_REQUEST__INIT;
     s.task = task;
@@ -141,7 +141,7 @@ static void test_start_that_fails_after_its_agent_has_gone_is_an_exit(void **sta
     struct node n;
     node_start(&n);
     char task[] = T1, cgroup[] = "none";
-    char *argv[] = {(char[]){"/bin/sh"}, (char[]){"-c"}, (char[]){FAKE_CONTAINER_SLOW}};
+    const char *argv[] = {(char[]){"/bin/sh"}, (char[]){"-c"}, (char[]){FAKE_CONTAINER_SLOW}};
     Orlop__SandboxSpec s = ORLOP__SANDBOX_SPEC__INIT;
     Orlop__KeeperRequest r = ORLOP__KEEPER_REQUEST__INIT;
     s.task = task;
@@ -335,7 +335,8 @@ static void test_exec_that_is_traced_at_its_end(void **state) {
 static Orlop__KeeperMessage *one_more(struct node *n, const char *task, const char *app,
                                       bool upkeep) {
     static uint64_t id = 1 << 20;
-    char name[32], of[32], program[] = "/bin/sleep", time[] = "1000", *argv[] = {program, time};
+    char name[32], of[32], program[] = "/bin/sleep", time[] = "1000";
+    const char *argv[] = {program, time};
     auto_fd int null = open("/dev/null", O_RDWR | O_CLOEXEC);
     Orlop__KeeperExec x = ORLOP__KEEPER_EXEC__INIT;
     Orlop__KeeperRequest r = ORLOP__KEEPER_REQUEST__INIT;
@@ -534,8 +535,8 @@ static void read_line(int master, char line[static 32]) {
 }
 
 /* The master that the agent gets. */
-static int exec_on_terminal(struct node *n, char *script) {
-    char sh[] = "/bin/sh", c[] = "-c", task[] = T1, *argv[] = {sh, c, script};
+static int exec_on_terminal(struct node *n, const char *script) {
+    const char task[] = T1, *argv[] = {"/bin/sh", "-c", script};
     int master = -1;
     Orlop__KeeperRequest r = ORLOP__KEEPER_REQUEST__INIT;
     Orlop__KeeperExec x = ORLOP__KEEPER_EXEC__INIT;

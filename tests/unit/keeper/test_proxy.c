@@ -29,6 +29,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/paths.h"
+#include "proto/base/str.h"
 #include "runtime/keeper/client.h"
 
 enum { PUBLISHED = 8080, WAIT_MS = 20000, TARGETS_MAX = 32 };
@@ -120,7 +121,7 @@ static size_t apply(const struct want *w, size_t n, int *ret_error) {
     want.n_ports = n;
     want.ports = pp;
     assert_int_equal(proxy_client_send(env.client, &want, NULL), 0);
-    for (size_t i = 0; i < n; i++) free(ports[i].host_ip);
+    for (size_t i = 0; i < n; i++) free(str_writable(ports[i].host_ip));
     struct pollfd p = {.fd = keeper_client_fd(env.client), .events = POLLIN};
     assert_int_equal(poll(&p, 1, WAIT_MS), 1);
     Orlop__ProxyReply *reply;

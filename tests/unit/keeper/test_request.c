@@ -18,7 +18,7 @@
 static struct budget budget;
 static uint8_t bytes[1 << 20];
 static char text[10][128];
-static char *argv[2], *envp[1], *masked[1];
+static const char *argv[2], *envp[1], *masked[1];
 static Orlop__SandboxSpec spec;
 static Orlop__SandboxMount mount, *mounts[1] = {&mount};
 static Orlop__SandboxLink link, *links[1] = {&link};
@@ -115,7 +115,8 @@ static void test_start_with_the_longest_user_is_accepted(void **state) {
 /* Every sandbox begins as a copy of the keeper's memory: nothing of another's request is in it. */
 static void test_reset_wipes_what_was_decoded_r10(void **state) {
     (void) state;
-    static char canary[] = "PASSWORD=canary-4711", *env[] = {canary};
+    static char canary[] = "PASSWORD=canary-4711";
+    static const char *env[] = {canary};
     good_spec();
     spec.env = env;
     spec.n_env = 1;
@@ -204,7 +205,7 @@ static void test_other_requests_are_checked(void **state) {
 /* A tenant chooses its words, and what does not decode ends the agent's connection with everybody's execs. */
 static void test_largest_exec_is_within_the_budget(void **state) {
     (void) state;
-    static char *words[LIMIT_WORDS];
+    static const char *words[LIMIT_WORDS];
     char w[LIMIT_PACKET_BYTES / (2 * LIMIT_WORDS)] = "A=";
     Orlop__KeeperRequest r = ORLOP__KEEPER_REQUEST__INIT, *got;
     Orlop__KeeperExec x = ORLOP__KEEPER_EXEC__INIT;

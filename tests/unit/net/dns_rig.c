@@ -14,6 +14,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/base/str.h"
 
 #define NET_A 0x4f520001u
 #define NET_B 0x4f520002u
@@ -48,7 +49,7 @@ static void fill_view(void) {
     s->no_service_name = true;
     s->aliases[s->n_aliases++] = mem_strdup("store");
     s = view_service(v, "web", NET_A, VIP_BLOG); /* another app on the same network */
-    mem_free(s->app);
+    mem_free(str_writable(s->app));
     s->app = mem_strdup("blog");
     view_endpoint(s, "t6", BLOG_1, true);
     view_link(s, "Store", "web.shop");

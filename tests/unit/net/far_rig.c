@@ -240,7 +240,8 @@ void far_shut(int machine) {
     static const char rules[] = "table ip stranger {\n"
                                 " chain c { type filter hook forward priority -200; policy drop;\n"
                                 " }\n}\n";
-    char output[1024], *argv[] = {(char[]){"nft"}, (char[]){"-f"}, (char[]){"-"}, NULL};
+    char output[1024];
+    const char *argv[] = {(char[]){"nft"}, (char[]){"-f"}, (char[]){"-"}, NULL};
     world_enter(f.machine[machine]);
     if (program_run("/usr/sbin/nft", argv, rules, 10000, output, sizeof output) != 0)
         fail_msg("nft: %s", output);

@@ -186,7 +186,7 @@ static void test_app_hides_only_its_services_of_a_domain(void **state) {
     for (size_t i = 0; i < w.view->services.n; i++) {
         Orlop__ViewService *s = w.view->services.v[i];
         if (!str_eq(s->app, "shop")) continue;
-        mem_free(s->app);
+        mem_free(str_writable(s->app));
         s->app = mem_strdup("dev");
     }
     assert_int_equal(apply(NULL), 0);

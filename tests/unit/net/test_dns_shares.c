@@ -144,8 +144,7 @@ static void take_long(void *arg, uint32_t address, struct agent_dns_task *) {
 }
 
 static void make_a_tenants(Orlop__ViewNetwork *n) {
-    static char tenant[] = "acme";
-    n->tenant = tenant;
+    n->tenant = "acme";
     assert_int_equal(apply(NULL), 0);
 }
 

@@ -374,7 +374,8 @@ int __wrap_fastpath__attach(struct netlink *rt, uint32_t link, int program) {
 /* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
 
 static void add_task_links(int first, int last) {
-    char *argv[] = {(char[]){"sh"}, (char[]){"-e"}, NULL}, script[256], output[256];
+    const char *argv[] = {(char[]){"sh"}, (char[]){"-e"}, NULL};
+    char script[256], output[256];
     snprintf(script, sizeof script,
              "seq %d %d | sed 's/.*/link add olv& up group %d type veth/' | ip -batch -", first,
              last, NET__GROUP_BASE + 1);

@@ -369,7 +369,7 @@ static int hold_one(int from, int fds[2]) {
 static void test_a_tenants_networks_share_what_they_may_hold(void **state) {
     (void) state;
     enum { MAY = 32 };
-    char acme[] = "acme", *none = w.view->networks.v[0]->tenant;
+    const char acme[] = "acme", *none = w.view->networks.v[0]->tenant;
     uint32_t crowded[NET_CROWDED_MAX];
     int fds[MAY + 1][2], ends[2];
     for (int i = 0; i < 2; i++) { /* A and B, but not I */
@@ -434,7 +434,7 @@ static long kept_of(int task, uint32_t source, int n) {
 static void test_a_tenants_pieces_are_its_own_and_few(void **state) {
     (void) state;
     enum { MANY = 3000 };
-    char acme[] = "acme", *none = w.view->networks.v[0]->tenant;
+    const char acme[] = "acme", *none = w.view->networks.v[0]->tenant;
     assert_false(table_has("chain pieces"));
     for (int round = 0; round < 2; round++) { /* it comes again, too */
         w.view->networks.v[0]->tenant = round ? none : acme;
@@ -491,7 +491,7 @@ static uint32_t remembered_s(void) {
 static void test_a_tenants_ended_connections_are_soon_forgotten(void **state) {
     (void) state;
     static char acme[] = "acme";
-    char *none = w.view->networks.v[0]->tenant;
+    const char *none = w.view->networks.v[0]->tenant;
     int ends[2];
     w.view->networks.v[0]->tenant = acme;
     w.view->networks.v[0]->connections = 32;
@@ -551,7 +551,7 @@ static void test_a_table_that_fills_loses_a_tenants_excess(void **state) {
     (void) state;
     enum { MAY = 16, MANY = 2 * MAY + 3, ASKERS = 5 };
     static char acme[] = "acme";
-    char *none = w.view->networks.v[0]->tenant;
+    const char *none = w.view->networks.v[0]->tenant;
     int fds[MANY][ASKERS][2];
     for (int i = 0; i < MANY; i++) {
         assert_int_equal(hold_one(i % 2 ? A1 : A2, fds[i][0]), 0);
@@ -581,7 +581,7 @@ static void test_a_table_that_fills_loses_a_tenants_excess(void **state) {
 
 static void make_a_tenants(void) {
     static char acme[] = "acme";
-    char *none = w.view->networks.v[0]->tenant;
+    const char *none = w.view->networks.v[0]->tenant;
     w.view->networks.v[0]->tenant = acme;
     apply(w.view);
     w.view->networks.v[0]->tenant = none;
@@ -671,7 +671,8 @@ static void do_nothing(void *arg) {
 }
 
 static void test_a_tenants_name_server_reaches_no_program_by_its_answers(void **state) {
-    char plain[STR_IPV4_MAX], mapped[32], *servers[] = {plain, mapped};
+    char plain[STR_IPV4_MAX], mapped[32];
+    const char *servers[] = {plain, mapped};
     uint8_t text[DNS_QUERY_MAX];
     struct dns_query q;
     struct dns_upstream *u;

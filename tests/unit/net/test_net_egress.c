@@ -227,8 +227,7 @@ static void test_a_neighbours_address_does_not_evade_the_policy(void **) {
 }
 
 static void test_no_policy_opens_the_host_or_another_network(void **) {
-    static char tenant[] = "acme";
-    w.view->networks.v[0]->tenant = tenant;
+    w.view->networks.v[0]->tenant = "acme";
     restrict_a1("0.0.0.0/0", "");
     assert_true(reaches(A1, HOST, 8083));
     assert_false(reaches(A1, HOST, 22));
@@ -238,9 +237,8 @@ static void test_no_policy_opens_the_host_or_another_network(void **) {
 
 static void test_connections_are_limited(void **) {
     enum { LIMIT = 16 };
-    static char tenant[] = "acme";
     int fds[LIMIT];
-    w.view->networks.v[0]->tenant = tenant;
+    w.view->networks.v[0]->tenant = "acme";
     w.view->networks.v[0]->connections = LIMIT;
     restrict_a1("a.test", "");
     resolve("a.test", PUBLIC);

@@ -137,7 +137,7 @@ static void send_raw(int fd, uint32_t address) {
 }
 
 static void test_a_tenant_takes_no_tunnel_of_the_host(void **) {
-    char acme[] = "acme", *none = w.view->networks.v[0]->tenant;
+    const char acme[] = "acme", *none = w.view->networks.v[0]->tenant;
     w.view->networks.v[0]->tenant = acme;
     apply(w.view);
     w.view->networks.v[0]->tenant = none;

@@ -32,7 +32,8 @@ static bool still_talks(int client, int server) {
 
 /* What `ip` says in MACHINE. */
 static bool ip_says(int machine, const char *const arguments[4], const char *what) {
-    char output[8192], words[4][32], *argv[6] = {(char[]){"ip"}};
+    char output[8192], words[4][32];
+    const char *argv[6] = {"ip"};
     size_t n = 0;
     for (; n < 4 && arguments[n]; n++) {
         snprintf(words[n], sizeof words[n], "%s", arguments[n]);

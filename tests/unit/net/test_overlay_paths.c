@@ -17,7 +17,7 @@
 enum { OUTPUT_MAX = 4096, TRIES = 40 };
 
 static int shell(int netns, const char *script, char output[static OUTPUT_MAX]) {
-    char *argv[] = {(char[]){"sh"}, (char[]){"-e"}, NULL};
+    const char *argv[] = {(char[]){"sh"}, (char[]){"-e"}, NULL};
     world_enter(netns);
     return program_run("/bin/sh", argv, script, 120000, output, OUTPUT_MAX);
 }

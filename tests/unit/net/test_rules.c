@@ -430,7 +430,7 @@ static void test_what_has_most_is_left_out_first(void **state) {
 static Orlop__ViewService *add_large(struct view *v, const char *app, uint32_t first,
                                      uint32_t ports) {
     Orlop__ViewService *s = view_service(v, "large", NET_A + 1, 0);
-    mem_free(s->app);
+    mem_free(str_writable(s->app));
     s->app = mem_strdup(app);
     view_replicas(s, IP(172, 20, 0, 2), LIMIT_REPLICAS);
     for (uint32_t i = 0; i < ports; i++)

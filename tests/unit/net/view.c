@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/str.h"
 
 static void *must(void *p) {
     ensure(p != NULL);
@@ -16,25 +17,25 @@ struct view *view_new(void) {
 
 static void free_service(Orlop__ViewService *s) {
     for (size_t k = 0; k < s->n_endpoints; k++) {
-        mem_free(s->endpoints[k]->task);
+        mem_free(str_writable(s->endpoints[k]->task));
         mem_free(s->endpoints[k]);
     }
     for (size_t k = 0; k < s->n_ports; k++) {
-        mem_free(s->ports[k]->host_ip);
+        mem_free(str_writable(s->ports[k]->host_ip));
         mem_free(s->ports[k]);
     }
-    for (size_t k = 0; k < s->n_aliases; k++) mem_free(s->aliases[k]);
+    for (size_t k = 0; k < s->n_aliases; k++) mem_free(str_writable(s->aliases[k]));
     mem_free(s->aliases);
     for (size_t k = 0; k < s->n_links; k++) {
-        mem_free(s->links[k]->key);
-        mem_free(s->links[k]->value);
+        mem_free(str_writable(s->links[k]->key));
+        mem_free(str_writable(s->links[k]->value));
         mem_free(s->links[k]);
     }
     mem_free(s->links);
     mem_free(s->endpoints);
     mem_free(s->ports);
-    mem_free(s->service);
-    mem_free(s->app);
+    mem_free(str_writable(s->service));
+    mem_free(str_writable(s->app));
     mem_free(s);
 }
 
@@ -43,17 +44,17 @@ void view_free(struct view *v) {
     for (size_t i = 0; i < v->networks.made; i++) {
         Orlop__ViewNetwork *n = v->networks.v[i];
         for (size_t k = 0; k < n->n_routes; k++) {
-            mem_free(n->routes[k]->node);
+            mem_free(str_writable(n->routes[k]->node));
             mem_free(n->routes[k]);
         }
         mem_free(n->routes);
-        mem_free(v->networks.v[i]->name);
-        mem_free(v->networks.v[i]->app);
+        mem_free(str_writable(v->networks.v[i]->name));
+        mem_free(str_writable(v->networks.v[i]->app));
         mem_free(v->networks.v[i]);
     }
     for (size_t i = 0; i < v->services.made; i++) free_service(v->services.v[i]);
     for (size_t i = 0; i < v->n_peers; i++) {
-        mem_free(v->peers[i]->node);
+        mem_free(str_writable(v->peers[i]->node));
         mem_free(v->peers[i]);
     }
     mem_free(v);

@@ -176,8 +176,8 @@ void world_task_links(const struct world_link *l, size_t n) {
     close(here);
     attach_host_close(&host);
     for (size_t i = 0; i < n; i++) {
-        mem_free(links[i].host_name);
-        mem_free(links[i].name);
+        mem_free(str_writable(links[i].host_name));
+        mem_free(str_writable(links[i].name));
     }
 }
 

@@ -37,7 +37,7 @@ struct sound {
     Orlop__ContentUse use;
     Orlop__ContentUse *uses[1];
     Orlop__Healthcheck health;
-    char *test[2];
+    const char *test[2];
     Orlop__Resources resources;
     Orlop__RestartPolicy restart;
     Orlop__KeyValue env;
@@ -164,8 +164,8 @@ static void test_check_app_accepts_a_sound_one(void **state) {
 
 static char long_text[(96 << 10) + 1];
 static Orlop__Hook *hooks[] = {&(Orlop__Hook) ORLOP__HOOK__INIT};
-static char *two_aux[] = {(char[]){"10.0.0.9"}, (char[]){"10.0.1.9"}};
-static char *bad_names[] = {(char[]){"a b"}}, *tracing[] = {(char[]){"cap_sys_ptrace"}};
+static const char *two_aux[] = {(char[]){"10.0.0.9"}, (char[]){"10.0.1.9"}};
+static const char *bad_names[] = {(char[]){"a b"}}, *tracing[] = {(char[]){"cap_sys_ptrace"}};
 #define PAIR(k, v)                                                                                 \
     &(Orlop__KeyValue) {                                                                           \
         PROTOBUF_C_MESSAGE_INIT(&orlop__key_value__descriptor), (char[]){k}, (char[]) {            \
@@ -279,7 +279,7 @@ BREAK(stop_signal, s->db.stop_signal = "SIGFOO")
 BREAK(secret_over_mount,
       (s->db.mounts = s->web.mounts, s->db.n_mounts = 1, s->use.target = s->mount.target))
 BREAK(long_command, s->env.value = long_text)
-static void ask_for(struct sound *s, char *kind, char *name) {
+static void ask_for(struct sound *s, const char *kind, const char *name) {
     static Orlop__DeviceRequest d, *list[] = {&d};
     orlop__device_request__init(&d);
     d.kind = kind;
@@ -303,7 +303,7 @@ BREAK(domain_line, s->db.domainname = "a.org\n")
 BREAK(domain_long,
       s->db.domainname = "a123456789.123456789.123456789.123456789.123456789.123456789.org")
 BREAK(tenant_oom, (s->app.tenant = "t", s->db.oom_score_adj = -1))
-static void tenant_ulimit(struct sound *s, char *name) {
+static void tenant_ulimit(struct sound *s, const char *name) {
     static Orlop__Ulimit limit, *list[] = {&limit};
     orlop__ulimit__init(&limit);
     limit.name = name;
@@ -585,11 +585,13 @@ static void test_a_tenants_definitions_count_for_each_mention(void **state) {
     refused_to_tenants(&s, "must not have a definition of 16 KiB");
     for (size_t i = 0; i < MOUNTS; i++) {
         *(each[i] = &mounts[i]) = s.mount;
-        snprintf(mounts[i].target = targets[i], sizeof targets[i], "/m%zu", i);
+        mounts[i].target = targets[i];
+        snprintf(targets[i], sizeof targets[i], "/m%zu", i);
     }
     for (size_t i = 0; i < SERVICES; i++) {
         orlop__service__init(list[i] = &all[i]);
-        snprintf(all[i].name = names[i], sizeof names[i], "s%zu", i);
+        all[i].name = names[i];
+        snprintf(names[i], sizeof names[i], "s%zu", i);
         all[i].image = "image:1";
         all[i].networks = s.joins;
         all[i].n_networks = 1;
@@ -704,10 +706,11 @@ static void test_monitor_of_a_microvm_has_only_its_own_settings(void **state) {
 }
 
 static void test_a_tenants_container_has_few_sysctls(void **state) {
-    static char *const refused[] = {"net.ipv4.ipfrag_high_thresh", "net.core.optmem_max",
-                                    "net.netfilter.nf_hooks_lwtunnel", "net.core.somaxconn.x"},
-                       *const taken[] = {"net.core.somaxconn", "kernel.shmmax",
-                                         "fs.mqueue.msg_max"};
+    static const char *const refused[] = {"net.ipv4.ipfrag_high_thresh", "net.core.optmem_max",
+                                          "net.netfilter.nf_hooks_lwtunnel",
+                                          "net.core.somaxconn.x"},
+                             *const taken[] = {"net.core.somaxconn", "kernel.shmmax",
+                                               "fs.mqueue.msg_max"};
     Orlop__KeyValue one = ORLOP__KEY_VALUE__INIT, *list[] = {&one};
     struct sound s;
     (void) state;
@@ -749,13 +752,15 @@ static void test_a_tenant_shares_no_pid_namespace(void **state) {
 }
 
 static void test_a_tenant_adds_only_capabilities_that_it_has_by_default(void **state) {
-    static char *const allowed[] = {"NET_BIND_SERVICE", "cap_chown", "CAP_SETUID", "audit_write"};
-    static char *const refused[] = {"ALL", "all", "NET_ADMIN", "cap_sys_admin", "DAC_READ_SEARCH"};
-    char *add[] = {"KILL", NULL, "KILL"};
+    static const char *const allowed[] = {"NET_BIND_SERVICE", "cap_chown", "CAP_SETUID",
+                                          "audit_write"};
+    static const char *const refused[] = {"ALL", "all", "NET_ADMIN", "cap_sys_admin",
+                                          "DAC_READ_SEARCH"};
+    const char *add[] = {"KILL", NULL, "KILL"};
     struct sound s;
     (void) state;
     make(&s);
-    s.db.cap_drop = (char *[]){"ALL"};
+    s.db.cap_drop = (const char *[]){"ALL"};
     s.db.n_cap_drop = 1;
     s.db.cap_add = add;
     s.db.n_cap_add = array_len(add);

@@ -53,7 +53,7 @@ static void test_only_fields_that_are_set_count(void **) {
     Orlop__Commit commit = ORLOP__COMMIT__INIT;
     assert_false(upgrade_uses_number_from(&r.base, 1));
 
-    r.ranked = (char *[]){(char *) ""};
+    r.ranked = (const char *[]){(char *) ""};
     r.n_ranked = 1;
     assert_true(is_highest(&r.base, number_of(&r.base, "ranked")));
     r.commit = &commit;

@@ -72,10 +72,9 @@ static void say_end(uint64_t process, int wait_status, bool oom) {
 }
 
 static void hello(uint32_t version) {
-    char kernel[] = "6.1.0-fake";
     Orlop__GuestHello h = ORLOP__GUEST_HELLO__INIT;
     h.version = version;
-    h.kernel = kernel;
+    h.kernel = "6.1.0-fake";
     SAY(0, hello, HELLO, &h);
 }
 
@@ -219,14 +218,13 @@ static void run_cat(void) {
 }
 
 static void run_fail(void) {
-    char phase[] = "exec", text[] = "\"nginxx\": executable file not found in $PATH";
     Orlop__KeeperFailure f = ORLOP__KEEPER_FAILURE__INIT;
     greet_monitor(7);
     hello(GUEST_VERSION);
     wait_for(ORLOP__GUEST_DOWN__WHAT_START);
     f.error = ENOENT;
-    f.phase = phase;
-    f.text = text;
+    f.phase = "exec";
+    f.text = "\"nginxx\": executable file not found in $PATH";
     SAY(0, failed, FAILED, &f);
 }
 

@@ -181,7 +181,7 @@ static void test_drivers_come_after_what_they_need(void **) {
     assert_int_equal(paths.n, array_len(expected));
     for (size_t i = 0; i < paths.n; i++) assert_string_equal(paths.v[i], expected[i]);
     assert_false(modules_lack_virtio_blk(&paths));
-    paths.v[2][2] = 'x';
+    str_writable(paths.v[2])[2] = 'x';
     assert_true(modules_lack_virtio_blk(&paths));
     strv_fini(&paths);
     char name[MODULE_NAME_MAX];

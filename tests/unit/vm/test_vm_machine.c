@@ -543,7 +543,7 @@ static pid_t start_exec(const char *word, int *ret_out) {
     if (pid == 0) {
         uint8_t bytes[256];
         auto_free char *own = mem_strdup(word);
-        char *argv[] = {own, NULL};
+        const char *argv[] = {own, NULL};
         Orlop__KeeperExec x = ORLOP__KEEPER_EXEC__INIT;
         x.argv = argv;
         x.n_argv = 1;

@@ -158,8 +158,7 @@ static void save_machine(struct saving *s) {
 }
 
 static void change(struct saving *s, size_t what) {
-    static char key[] = "newer";
-    if (what == 1) s->f.order.boot_key = key;
+    if (what == 1) s->f.order.boot_key = "newer";
     if (what == 2) snprintf(s->monitor.version, sizeof s->monitor.version, "7.20");
     if (what == 3) s->f.order.emulated = true;
     if (what == 4) s->f.order.memory_bytes *= 2;

@@ -53,8 +53,8 @@ static void add_issue(struct call *c, const struct compose_issue *issue) {
     Orlop__DeployIssue m = ORLOP__DEPLOY_ISSUE__INIT;
     auto_free char *file = need(mem_strdup(issue->file)), *path = need(mem_strdup(issue->path)),
                    *text = need(mem_strdup(issue->text));
-    char *const texts[] = {m.file = file, m.path = path, m.text = text};
-    for (size_t i = 0; i < array_len(texts); i++) str_make_printable(texts[i], "");
+    const char *const texts[] = {m.file = file, m.path = path, m.text = text};
+    for (size_t i = 0; i < array_len(texts); i++) str_make_printable(str_writable(texts[i]), "");
     m.line = issue->line;
     m.column = issue->column;
     m.warning = issue->warning;
@@ -62,19 +62,15 @@ static void add_issue(struct call *c, const struct compose_issue *issue) {
            0);
 }
 
-/* Casts away const, for a message or issue that is only read. */
-static char *unconst(const char *text) {
-    return (char *) (uintptr_t) text;
-}
-
 /* Adds an issue that was found after loading, with the file location of PATH. */
 static void add_issue_at(struct call *c, const char *path, const char *text, bool warning) {
-    struct compose_issue issue = {.path = unconst(path), .text = unconst(text), .warning = warning};
+    struct compose_issue issue = {
+        .path = str_writable(path), .text = str_writable(text), .warning = warning};
     const char *file = "";
     if (*path)
         (void) compose_locate(((struct deploying *) c->data)->project, path, &file, &issue.line,
                               &issue.column);
-    issue.file = unconst(file);
+    issue.file = str_writable(file);
     add_issue(c, &issue);
 }
 
@@ -191,7 +187,7 @@ static void build_and_send_apply(struct call *c) {
                                           .remove_orphans = d->wish->remove_orphans};
     apply_request_init(&request, &options);
     request.message.request = call_next_request_id(c);
-    request.message.files = unconst("-");
+    request.message.files = "-";
     if (request.orphans.n)
         add_issue_at(
             c, "",
@@ -255,7 +251,7 @@ static void pull_now(struct call *c) {
     Orlop__ImagePullRequest q = ORLOP__IMAGE_PULL_REQUEST__INIT;
     q.name = d->pipeline.image;
     q.for_app = q.deployer_of = d->pipeline.app->name;
-    q.platform = unconst(d->pipeline.policy.platform);
+    q.platform = d->pipeline.policy.platform;
     q.login = find_registry_login(d);
     call_open_scheduler_stream(c, ORLOP__METHOD__IMAGE_PULL, &q.base, ignore_progress, on_pulled);
 }
@@ -276,7 +272,7 @@ static void query_registry(struct call *c) {
     q.name = d->pipeline.image;
     q.for_app = q.deployer_of = d->pipeline.app->name;
     q.ask = ORLOP__IMAGE_REF__ASK__ALWAYS;
-    q.platform = unconst(d->pipeline.policy.platform);
+    q.platform = d->pipeline.policy.platform;
     q.login = find_registry_login(d);
     call_try_untyped(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &d->pipeline.response, &d->why);
     call_then(c, on_registry_response);
@@ -408,7 +404,7 @@ static void on_variables(struct call *c) {
 static void request_variables(struct call *c) {
     struct deploying *d = c->data;
     Orlop__VariableRequest q = ORLOP__VARIABLE_REQUEST__INIT;
-    q.app = *d->wish->name ? d->wish->name : unconst(compose_name(d->project));
+    q.app = *d->wish->name ? d->wish->name : compose_name(d->project);
     if (!*q.app) {
         on_variables(c);
         return;

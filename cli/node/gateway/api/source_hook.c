@@ -21,7 +21,7 @@ static void reply_accepted(struct call *c) {
 void source_hook_forward(struct call *c) {
     Orlop__SourceHookRequest q = ORLOP__SOURCE_HOOK_REQUEST__INIT;
     q.app = call_strdup(c, http_path(c->http) + strlen(SOURCE_HOOK_PATH));
-    str_make_printable(q.app, "");
+    str_make_printable(str_writable(q.app), "");
     q.body =
         (ProtobufCBinaryData){http_body_len(c->http), (uint8_t *) (uintptr_t) http_body(c->http)};
     q.signature = header_without_prefix(c, "X-Hub-Signature-256", "sha256=");

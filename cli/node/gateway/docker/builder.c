@@ -45,7 +45,8 @@ static int unpack_tar_from_fd(int in, const char *to, struct err *err) {
 }
 
 static int unpack_gzip(const char *to, struct err *err) {
-    char path[PROGRAM_PATH_MAX], *argv[] = {(char[]){"gzip"}, (char[]){"-d"}, NULL};
+    char path[PROGRAM_PATH_MAX];
+    const char *argv[] = {"gzip", "-d", NULL};
     int ends[2];
     pid_t pid = -1;
     if (pipe2(ends, O_CLOEXEC) < 0) return err_set(err, -errno, "cannot create a pipe");
@@ -91,12 +92,7 @@ static void set_environment(const char *dir) {
 
 /* If the build fails, the child has already written its error to the socket. */
 static int run_orlop_build(char *orlop, bool *ret_succeeded, struct err *err) {
-    char *argv[] = {orlop,
-                    (char[]){"-f"},
-                    (char[]){"compose.json"},
-                    (char[]){"build"},
-                    (char[]){"--for-all-apps"},
-                    NULL};
+    const char *argv[] = {orlop, "-f", "compose.json", "build", "--for-all-apps", NULL};
     const struct program_fd fds[] = {{PEER, STDOUT_FILENO}, {PEER, STDERR_FILENO}};
     pid_t pid = -1;
     int r = program_spawn(orlop, argv, fds, array_len(fds), true, &pid);

@@ -301,7 +301,7 @@ void docker_read_changes_query(struct call *c, struct strv *ret) {
     struct strv all = {0};
     http_query_values(c->http, "changes", &all);
     for (size_t i = 0; i < all.n; i++)
-        for (char *rest = all.v[i], *line; (line = strsep(&rest, "\n"));)
+        for (char *rest = str_writable(all.v[i]), *line; (line = strsep(&rest, "\n"));)
             if (*line) ensure(strv_add(ret, line) == 0);
     strv_fini(&all);
 }

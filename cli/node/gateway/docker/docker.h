@@ -64,8 +64,8 @@ void docker_show_stats(struct call *c);
 
 /* lifecycle.c */
 /* A request to apply VERB to the container *NAME, with a new request ID. It borrows APP and NAME. */
-Orlop__AppLifeRequest docker_make_lifecycle_request(struct call *c, Orlop__LifeVerb verb, char *app,
-                                                    char **name);
+Orlop__AppLifeRequest docker_make_lifecycle_request(struct call *c, Orlop__LifeVerb verb,
+                                                    const char *app, const char **name);
 void docker_start(struct call *c);
 void docker_stop(struct call *c);
 void docker_restart(struct call *c);
@@ -77,7 +77,8 @@ void docker_remove_container(struct call *c);
 /* True if T has --rm and has exited, so its removal is certain. */
 bool docker_is_due_for_auto_remove(const Orlop__TaskInfo *t);
 /* Removes a standalone container's app. A missing app is not an error. */
-void docker_remove_app(struct call *c, char *app, bool volumes, const Orlop__WriteAnswer **ret);
+void docker_remove_app(struct call *c, const char *app, bool volumes,
+                       const Orlop__WriteAnswer **ret);
 
 /* create.c, wait.c */
 void docker_create_container(struct call *c);
@@ -86,7 +87,7 @@ must_use bool docker_check_container_name(struct call *c, const char *name);
 void docker_wait(struct call *c);
 /* Frees earlier responses, and inspects the container NAME once its mark differs from SEEN, or after HOLD_MS.
  * *RET becomes NULL if it does not exist. */
-void docker_poll_container(struct call *c, char *name, uint64_t seen, uint32_t hold_ms,
+void docker_poll_container(struct call *c, const char *name, uint64_t seen, uint32_t hold_ms,
                            const Orlop__TaskInspectAnswer **ret);
 
 /* exec.c */

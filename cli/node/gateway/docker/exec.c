@@ -256,10 +256,10 @@ void docker_create_exec(struct call *c) {
 
 /* --- exec start -------------------------------------------------------------------------------- */
 
-static char **copy_string_array(struct call *c, const json_t *config, const char *key,
-                                size_t *ret_n) {
+static const char **copy_string_array(struct call *c, const json_t *config, const char *key,
+                                      size_t *ret_n) {
     json_t *list = json_object_get(config, key), *each;
-    char **v = need(arena_alloc(&c->arena, (json_array_size(list) + 1) * sizeof *v));
+    const char **v = need(arena_alloc(&c->arena, (json_array_size(list) + 1) * sizeof *v));
     size_t i;
     json_array_foreach(list, i, each) {
         v[i] = need(arena_strdup(&c->arena, json_string_value(each)));

@@ -141,7 +141,7 @@ static void on_save_closed(struct call *c, const struct err *err) {
         http_end(c->http);
 }
 
-static void save(struct call *c, char **names, size_t n) {
+static void save(struct call *c, const char **names, size_t n) {
     Orlop__ImageSaveRequest q = ORLOP__IMAGE_SAVE_REQUEST__INIT;
     q.names = names;
     q.n_names = n;
@@ -149,7 +149,7 @@ static void save(struct call *c, char **names, size_t n) {
 }
 
 void docker_save_image(struct call *c) {
-    char *name = c->name;
+    const char *name = c->name;
     c->kind = "image";
     save(c, &name, 1);
 }

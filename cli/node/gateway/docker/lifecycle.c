@@ -39,16 +39,16 @@ struct order {
     bool leaves;    /* remove the container afterwards */
     bool by_itself; /* standalone: its app is removed with it */
     uint64_t seen;
-    char *name, *before, *app;
+    const char *name, *before, *app;
     char *to;      /* RENAME: in the call's arena */
     char *failure; /* the error to report after cleaning up, or NULL */
 };
 
 static void fini(struct call *c) {
     struct order *o = c->data;
-    mem_free(o->name);
-    mem_free(o->before);
-    mem_free(o->app);
+    mem_free(str_writable(o->name));
+    mem_free(str_writable(o->before));
+    mem_free(str_writable(o->app));
     mem_free(o->failure);
     strv_fini(&o->anonymous);
     mem_free(o);
@@ -60,8 +60,8 @@ static struct order *init_operation(struct call *c) {
     return o;
 }
 
-Orlop__AppLifeRequest docker_make_lifecycle_request(struct call *c, Orlop__LifeVerb verb, char *app,
-                                                    char **name) {
+Orlop__AppLifeRequest docker_make_lifecycle_request(struct call *c, Orlop__LifeVerb verb,
+                                                    const char *app, const char **name) {
     Orlop__AppLifeRequest q = ORLOP__APP_LIFE_REQUEST__INIT;
     q.request = call_next_request_id(c);
     q.app = app;
@@ -90,7 +90,8 @@ bool docker_is_due_for_auto_remove(const Orlop__TaskInfo *t) {
            container_has_ended(t) && t->status->started_unix_ms && (t->current || t->stopped);
 }
 
-void docker_remove_app(struct call *c, char *app, bool volumes, const Orlop__WriteAnswer **ret) {
+void docker_remove_app(struct call *c, const char *app, bool volumes,
+                       const Orlop__WriteAnswer **ret) {
     Orlop__AppRemoveRequest q = ORLOP__APP_REMOVE_REQUEST__INIT;
     q.request = call_next_request_id(c);
     q.app = app;
@@ -269,7 +270,7 @@ static void abort_start(struct call *c, const Orlop__TaskInfo *t) {
                                  *t->blocker ? t->blocker : t->waiting));
     o->wait = (struct wait){0};
     o->leaves = docker_is_standalone(t->service_labels, t->n_service_labels, "remove");
-    mem_free(o->before);
+    mem_free(str_writable(o->before));
     o->before = need(mem_strdup(t->task));
     o->seen = 0;
     switch_to_immediate_stop(o);
@@ -298,7 +299,7 @@ static void check_progress(struct call *c) {
         if (!strstr(o->failure, "bind mount of")) lowercase_errors(o->failure);
         o->leaves = t && docker_is_standalone(t->service_labels, t->n_service_labels, "remove");
         if (t) {
-            mem_free(o->before);
+            mem_free(str_writable(o->before));
             o->before = need(mem_strdup(t->task));
         }
         finish_operation(c);

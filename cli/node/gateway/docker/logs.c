@@ -21,7 +21,7 @@ enum { HOLD_MS = 30000, EARLY_MAX = 32 << 20 };
 
 struct logs {
     const Orlop__TaskInspectAnswer *found;
-    char *app, *name;
+    const char *app, *name;
     struct map places; /* task -> struct log_place */
     int64_t since_ns, until_ns;
     int32_t tail;
@@ -47,8 +47,8 @@ static void fini(struct call *c) {
     json_decref(l->nodes);
     buf_fini(&l->early);
     mem_free(l->details);
-    mem_free(l->app);
-    mem_free(l->name);
+    mem_free(str_writable(l->app));
+    mem_free(str_writable(l->name));
     mem_free(l);
 }
 
@@ -145,7 +145,8 @@ static void on_stream_closed(struct call *c, const struct err *err) {
         http_end(c->http);
 }
 
-static void request_lines(struct call *c, char **sources, size_t n_sources, Orlop__LogsRequest *q) {
+static void request_lines(struct call *c, const char **sources, size_t n_sources,
+                          Orlop__LogsRequest *q) {
     const struct logs *l = c->data;
     q->app = l->app;
     q->services = sources;
@@ -157,12 +158,12 @@ static void request_lines(struct call *c, char **sources, size_t n_sources, Orlo
 
 /* Requests the unread lines of TASK and of the tasks seen so far. It selects them by ID, because
  * earlier tasks have the same name. */
-static void request_remaining_lines(struct call *c, char *task) {
+static void request_remaining_lines(struct call *c, const char *task) {
     struct logs *l = c->data;
     Orlop__LogsRequest q = ORLOP__LOGS_REQUEST__INIT;
     size_t n = map_len(&l->places), n_tasks = 0;
     Orlop__LogsRead *all = need(arena_alloc(&c->arena, (n + 1) * sizeof *all));
-    char **tasks = need(arena_alloc(&c->arena, (n + 1) * sizeof *tasks));
+    const char **tasks = need(arena_alloc(&c->arena, (n + 1) * sizeof *tasks));
     const char *each;
     void *place;
     q.read = need(arena_alloc(&c->arena, (n + 1) * sizeof *q.read));

@@ -13,7 +13,7 @@
 enum { AUTH_MAX = HTTP_HEAD_MAX };
 
 struct transfer {
-    char *name;
+    const char *name;
     struct strv names; /* to push */
     size_t pushed;     /* how many of them were started */
     const Orlop__ImageInfo *local;

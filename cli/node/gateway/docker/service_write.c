@@ -209,7 +209,7 @@ static void apply_previous_spec(struct call *c) {
     }
 
     Orlop__AppRollbackRequest q = ORLOP__APP_ROLLBACK_REQUEST__INIT;
-    char *service = d->before->def->name;
+    const char *service = d->before->def->name;
     q.request = call_next_request_id(c);
     q.app = d->before->of->app->name;
     q.services = &service;

@@ -108,8 +108,8 @@ static void respond_changes(struct call *c) {
     }
     json_t *list = need(json_array());
     for (size_t i = 0; u && i < u->n_changes; i++) {
-        char *text = u->changes[i];
-        str_make_printable(text, "");
+        const char *text = u->changes[i];
+        str_make_printable(str_writable(text), "");
         if (*text == 'A' || *text == 'C' || *text == 'D') /* node input is untrusted */
             ensure(json_array_append_new(list, json_pack("{s:s, s:i}", "Path", text + 1, "Kind",
                                                          *text == 'D' ? 2 : *text == 'A')) == 0);

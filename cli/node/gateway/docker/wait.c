@@ -71,7 +71,7 @@ static bool query_missed_exit(struct call *c, const Orlop__TaskInfo *t) {
     if (!container_has_ended(t)) w->lived = need(mem_strdup(t->task));
     if (!lived || str_eq(lived, t->task)) return false;
     q.app = t->app;
-    q.services = &lived;
+    q.services = (const char *[]){lived};
     q.n_services = 1;
     q.all = true;
     call_request_optional(c, ORLOP__METHOD__TASK_LIST, &q, &w->replaced);
@@ -118,7 +118,7 @@ static void start_waiting(struct call *c) {
     check_container(c);
 }
 
-void docker_poll_container(struct call *c, char *name, uint64_t seen, uint32_t hold_ms,
+void docker_poll_container(struct call *c, const char *name, uint64_t seen, uint32_t hold_ms,
                            const Orlop__TaskInspectAnswer **ret) {
     Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
     call_reset_arena(c);

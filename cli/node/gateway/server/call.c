@@ -232,7 +232,7 @@ void call_then(struct call *c, void (*next)(struct call *c)) {
 
 struct removal {
     const Orlop__AppStatusAnswer *status;
-    char *app;
+    const char *app;
     int64_t deadline_ms;
     void (*next)(struct call *c);
 };
@@ -253,7 +253,7 @@ static void poll_removal(struct call *c) {
     call_then(c, poll_removal);
 }
 
-void call_await_app_removal(struct call *c, char *app, int64_t patience_ms,
+void call_await_app_removal(struct call *c, const char *app, int64_t patience_ms,
                             void (*next)(struct call *c)) {
     c->removal = need(arena_alloc(&c->arena, sizeof *c->removal));
     *c->removal =

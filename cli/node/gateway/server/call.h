@@ -110,7 +110,7 @@ void call_then(struct call *c, void (*next)(struct call *c));
 
 /* Runs NEXT once the removed APP has released its networks, volumes and secrets, or after PATIENCE_MS, since an
  * unreachable node could block it forever. */
-void call_await_app_removal(struct call *c, char *app, int64_t patience_ms,
+void call_await_app_removal(struct call *c, const char *app, int64_t patience_ms,
                             void (*next)(struct call *c));
 bool call_removal_complete(const struct call *c); /* in NEXT: finished, with no cleanup left */
 

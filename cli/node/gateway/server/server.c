@@ -206,7 +206,7 @@ bool http_has_responded(const struct http_request *r) {
 
 void http_add_header(struct http_request *r, const char *name, const char *value) {
     if (strv_add(&r->headers, name) < 0 || strv_add(&r->headers, value) == 0) return;
-    mem_free(steal_ptr(&r->headers.v[--r->headers.n]));
+    mem_free(str_writable(steal_ptr(&r->headers.v[--r->headers.n])));
 }
 
 void http_set_header(struct http_request *r, const char *name, const char *value) {
@@ -215,7 +215,7 @@ void http_set_header(struct http_request *r, const char *name, const char *value
     char *copy = i < r->headers.n ? mem_strdup(value) : NULL;
     if (i == r->headers.n) http_add_header(r, name, value);
     if (!copy) return;
-    mem_free(r->headers.v[i + 1]);
+    mem_free(str_writable(r->headers.v[i + 1]));
     r->headers.v[i + 1] = copy;
 }
 

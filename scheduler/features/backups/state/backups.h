@@ -9,7 +9,7 @@
 /* NULL: backups are not configured. Otherwise only `recovery` can be absent. */
 const Orlop__BackupState *backups_get(const struct state *s);
 /* This cluster's name in the repository; "": it has none yet. */
-char *backups_cluster_id(const Orlop__BackupState *m);
+const char *backups_cluster_id(const Orlop__BackupState *m);
 /* When the oldest part of APP's newest backup was captured, in Unix ms; 0: there is none. */
 int64_t backups_last_app_backup_ms(const struct state *s, const char *app);
 /* Whether APP waits for its data after a cluster restore. */

@@ -198,8 +198,7 @@ static void carry_over_failed_app(struct contents *c, const Orlop__BackupApp *ap
 
 /* Returns a key for E that stays the same if E moves to another node or is mounted read-only. */
 static const char *entry_key(Orlop__DataEntry e, char buf[static DATA_KEY_MAX]) {
-    static char any[] = "*";
-    if (!e.per_node) e.node = any;
+    if (!e.per_node) e.node = "*";
     if (e.kind == DATA_KIND(PROJECT_FILE)) e.kind = DATA_KIND(BIND);
     return data_key(&e, buf);
 }

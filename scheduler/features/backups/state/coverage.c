@@ -146,7 +146,9 @@ struct image_search {
 static int add_image_name(void *ctx, const struct image_holder *h) {
     const struct image_search *x = ctx;
     const bool is_preview = !*h->app->tenant && state_preview(x->state, h->app->name);
-    return h->app->verification || is_preview ? 0 : map_set(x->found, h->digest, h->image);
+    return h->app->verification || is_preview
+               ? 0
+               : map_set(x->found, h->digest, str_writable(h->image));
 }
 
 int coverage_add_images(const struct state *s, unsigned holders, struct map *images) {

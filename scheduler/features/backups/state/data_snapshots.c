@@ -23,8 +23,8 @@ static bool supersedes(const Orlop__BackupDataSnapshot *later,
     return !later->rewritten || !str_eq(later->time, earlier->time);
 }
 
-char *data_snapshots_find(const Orlop__BackupDataSnapshots *listed, const Orlop__BackupApp *app,
-                          const Orlop__BackupUpload *u) {
+const char *data_snapshots_find(const Orlop__BackupDataSnapshots *listed,
+                                const Orlop__BackupApp *app, const Orlop__BackupUpload *u) {
     const Orlop__BackupDataSnapshot *best = NULL;
     enum snapshot_match best_match = MATCH_NONE;
     if (!listed) return u->restic_id;

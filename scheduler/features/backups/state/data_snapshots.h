@@ -14,7 +14,7 @@ static inline uint64_t backup_number_of_upload(const Orlop__BackupApp *app,
 }
 
 /* The current ID of U's snapshot, or NULL if the repository lacks it. LISTED is NULL from an agent before 0.6.0. */
-char *data_snapshots_find(const Orlop__BackupDataSnapshots *listed, const Orlop__BackupApp *app,
-                          const Orlop__BackupUpload *u);
+const char *data_snapshots_find(const Orlop__BackupDataSnapshots *listed,
+                                const Orlop__BackupApp *app, const Orlop__BackupUpload *u);
 
 #endif

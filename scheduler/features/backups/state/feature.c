@@ -17,7 +17,7 @@ const Orlop__BackupState *backups_get(const struct state *s) {
     return s->backups ? s->backups->m : NULL;
 }
 
-char *backups_cluster_id(const Orlop__BackupState *m) {
+const char *backups_cluster_id(const Orlop__BackupState *m) {
     return m->settings->paused ? m->record->paused_cluster_id : m->record->cluster_id;
 }
 

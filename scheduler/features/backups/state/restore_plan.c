@@ -25,7 +25,7 @@
 #define ADD_LINE(p, list, ...)                                                                     \
     PB_LIST_ADD((p)->arena, &(p)->plan, list, backup_printf((p)->arena, __VA_ARGS__))
 
-char *restore_plan_lookup_value(Orlop__KeyValue *const *pairs, size_t n, const char *key) {
+const char *restore_plan_lookup_value(Orlop__KeyValue *const *pairs, size_t n, const char *key) {
     for (size_t i = 0; i < n; i++)
         if (str_eq(pairs[i]->key, key)) return pairs[i]->value;
     return NULL;
@@ -42,7 +42,7 @@ static bool can_take_data(const struct node *n) {
     return n && n->up && n->mode == ORLOP__NODE_MODE__NODE_ACTIVE;
 }
 
-static char *add_mapping(struct restore_plan *p, char *old, const char *name) {
+static const char *add_mapping(struct restore_plan *p, const char *old, const char *name) {
     Orlop__KeyValue *m = pb_new(p->arena, key_value);
     if (!m || !(m->value = arena_strdup(p->arena, name))) return old;
     m->key = old;
@@ -66,8 +66,8 @@ static const struct node *node_with_fewest_mappings(const struct restore_plan *p
 }
 
 /* Chooses a replacement on first use. */
-static char *map_to_replacement_node(struct restore_plan *p, char *old) {
-    char *name = restore_plan_lookup_value(p->plan.nodes, p->plan.n_nodes, old);
+static const char *map_to_replacement_node(struct restore_plan *p, const char *old) {
+    const char *name = restore_plan_lookup_value(p->plan.nodes, p->plan.n_nodes, old);
     const struct node *n = name ? NULL : node_with_fewest_mappings(p);
     return name ? name : add_mapping(p, old, n ? n->name : old);
 }
@@ -91,7 +91,7 @@ static int map_explicit_and_same_name_nodes(struct restore_plan *p, struct err *
         add_mapping(p, m->key, m->value);
     }
     for (size_t i = 0; i < p->state->n_nodes; i++) {
-        char *name = p->state->nodes[i]->name;
+        const char *name = p->state->nodes[i]->name;
         if (can_take_data(state_node(p->present, name)) &&
             !restore_plan_lookup_value(p->plan.nodes, p->plan.n_nodes, name))
             add_mapping(p, name, name);
@@ -137,7 +137,7 @@ static int replace_nodes(struct restore_plan *p) {
 
 /* A != constraint stays: after two nodes have merged, it could exclude the node with the data. */
 static bool remap_node_in_constraint(struct arena *a, Orlop__KeyValue *const *nodes, size_t n,
-                                     char **text) {
+                                     const char **text) {
     struct constraint c;
     if (constraint_parse(*text, &c, NULL) < 0 || c.differs ||
         (!str_eq(c.key, "node.hostname") && !str_eq(c.key, "node.id")))
@@ -414,7 +414,7 @@ static void remap_data_and_route_nodes(struct restore_plan *p) {
     if (!routing) return;
     kept = 0;
     for (size_t i = 0; i < routing->n_nodes; i++) {
-        char *name = map_to_replacement_node(p, routing->nodes[i]);
+        const char *name = map_to_replacement_node(p, routing->nodes[i]);
         if (pb_list_has(routing->nodes, kept, name)) continue;
         routing->nodes[kept++] = name;
         ADD_LINE(p, steps, "serve routes on %s; point your DNS records to it", name);

@@ -32,7 +32,7 @@ must_use int restore_plan_check_quota(const struct state *s, const Orlop__Backup
                                       struct err *why);
 
 /* The value of KEY among the N PAIRS, or NULL. */
-char *restore_plan_lookup_value(Orlop__KeyValue *const *pairs, size_t n, const char *key);
+const char *restore_plan_lookup_value(Orlop__KeyValue *const *pairs, size_t n, const char *key);
 /* Adds PART of APP to SNAP, as stored on NODE. False: NODE already has that volume or path, which
  * happens when several nodes' copies are mapped to one node. */
 bool restore_plan_add_part(struct arena *a, const Orlop__BackupApp *app,

@@ -24,7 +24,8 @@ static bool wants(const struct holder_walk *w, unsigned kinds) {
 
 /* --- the images of a definition --- */
 
-static void visit_image(struct holder_walk *w, struct image_holder *h, char *image, char *digest) {
+static void visit_image(struct holder_walk *w, struct image_holder *h, const char *image,
+                        const char *digest) {
     h->image = image;
     h->digest = digest;
     if (*digest && wants(w, h->kind)) w->result = w->visit(w->ctx, h);
@@ -119,7 +120,7 @@ static void visit_removed_apps(struct holder_walk *w, const struct state *s) {
 static void visit_pending_update(struct holder_walk *w, const struct app *a,
                                  const Orlop__ImageName *tag) {
     const Orlop__App *app = a->spec->app;
-    char *update = tag_choice_of(a, tag->name, tag->move).update;
+    const char *update = tag_choice_of(a, tag->name, tag->move).update;
     for (size_t i = 0; update && i < app->n_services; i++) {
         const Orlop__Service *def = app->services[i];
         struct image_holder h = {.kind = HOLDER_NEXT_DEPLOYMENT, .app = app, .service = def};
@@ -169,7 +170,7 @@ int image_holders_visit_app(const struct app *a, unsigned kinds, image_holder_vi
 /* --- common visitors --- */
 
 int image_holders_add_digest(void *ctx, const struct image_holder *h) {
-    return map_set(ctx, h->digest, h->digest);
+    return map_set(ctx, h->digest, str_writable(h->digest));
 }
 
 struct holder_query {

@@ -29,8 +29,8 @@ enum image_holder_kind {
 /* One use of an image, as a service's root or as a mount. All pointers are borrowed from the state. */
 struct image_holder {
     enum image_holder_kind kind;
-    char *digest; /* not empty */
-    char *image;  /* as the manifest names it */
+    const char *digest; /* not empty */
+    const char *image;  /* as the manifest names it */
     const Orlop__App *app;
     const Orlop__Service *service;
     const struct task *task; /* HOLDER_CONTAINER; otherwise NULL */

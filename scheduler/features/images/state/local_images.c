@@ -50,7 +50,7 @@ static bool is_local_image(struct local_filter *f, const struct image_holder *h)
     if (pullable && str_eq(pullable, h->image)) return false;
     if (has_local_origin(f, h)) return true;
 
-    (void) map_set(&f->pullable, h->digest, h->image); /* only a cache */
+    (void) map_set(&f->pullable, h->digest, str_writable(h->image)); /* only a cache */
     return false;
 }
 
@@ -69,7 +69,7 @@ int local_images_visit(const struct state *s, unsigned kinds, image_holder_visit
 
     for (size_t i = 0; !r && (tag = images_next(s, &i));)
         if (tag->origin == ORLOP__IMAGE_ORIGIN__IMAGE_FILE)
-            r = map_set(&f.tagged, tag->digest, tag->digest);
+            r = map_set(&f.tagged, tag->digest, str_writable(tag->digest));
     if (!r) r = image_holders_visit(s, kinds, visit_if_local, &f);
     map_fini(&f.tagged);
     map_fini(&f.pullable);

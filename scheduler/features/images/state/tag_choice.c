@@ -7,7 +7,7 @@
 #include "scheduler/state/spec.h"
 
 struct deployed_image {
-    char *digest; /* NULL: the app does not use the tag */
+    const char *digest; /* NULL: the app does not use the tag */
     int64_t since_ms;
 };
 
@@ -20,7 +20,8 @@ static int64_t first_deployed_ms(const struct app *a, const char *digest) {
     return since_ms;
 }
 
-static void keep_newer_image(const struct app *a, char *digest, struct deployed_image *newest) {
+static void keep_newer_image(const struct app *a, const char *digest,
+                             struct deployed_image *newest) {
     if (!*digest || (newest->digest && str_eq(newest->digest, digest))) return;
     const int64_t since_ms = first_deployed_ms(a, digest);
     if (!newest->digest || since_ms > newest->since_ms)

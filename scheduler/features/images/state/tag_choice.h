@@ -7,8 +7,9 @@
 
 /* Borrowed digests. Both are NULL if the app gets the image that the tag names. */
 struct tag_choice {
-    char *deployed; /* what the app runs under that name */
-    char *update;   /* the result of an explicit move that the app has not deployed yet, or NULL */
+    const char *deployed; /* what the app runs under that name */
+    const char
+        *update; /* the result of an explicit move that the app has not deployed yet, or NULL */
 };
 
 /* MOVE (may be NULL) is from the record of the tag FULL. */

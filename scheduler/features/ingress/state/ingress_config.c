@@ -28,20 +28,19 @@ struct routing {
 /* --- settings -------------------------------------------------------------------------------- */
 
 const Orlop__StoredRouting *ingress_settings(const struct state *s) {
-    static char none[] = "";
     static Orlop__Routing usual = {PROTOBUF_C_MESSAGE_INIT(&orlop__routing__descriptor),
                                    .http_port = ROUTE_HTTP_PORT,
                                    .https_port = ROUTE_HTTPS_PORT,
-                                   .acme_server = none,
-                                   .acme_root = none,
-                                   .acme_eab_id = none,
-                                   .acme_email = none,
-                                   .api_host = none,
-                                   .webhook_host = none,
-                                   .sandbox_hosts = none};
+                                   .acme_server = "",
+                                   .acme_root = "",
+                                   .acme_eab_id = "",
+                                   .acme_email = "",
+                                   .api_host = "",
+                                   .webhook_host = "",
+                                   .sandbox_hosts = ""};
     static const Orlop__StoredRouting unsaid = {
         PROTOBUF_C_MESSAGE_INIT(&orlop__stored_routing__descriptor), .routing = &usual,
-        .thumbprint = none, .challenge_token = none};
+        .thumbprint = "", .challenge_token = ""};
     return s->routing ? s->routing->m : &unsaid;
 }
 
@@ -288,7 +287,7 @@ static bool emit_certificate_event(void *ctx, struct service *svc, const Orlop__
     return true;
 }
 
-static int set_challenge_token(struct state *s, char *token, struct err *why) {
+static int set_challenge_token(struct state *s, const char *token, struct err *why) {
     Orlop__StoredRouting m = *s->routing->m;
     m.challenge_token = token;
     return store_settings(s, &m, why);

@@ -8,10 +8,10 @@
 #include "scheduler/state/state.h"
 
 /* "": KIND is not published. */
-static inline char *own_host(const Orlop__Routing *r, enum own_route kind) {
-    char *const hosts[OWN_ROUTES] = {[OWN_ROUTE_API] = r->api_host,
-                                     [OWN_ROUTE_WEBHOOKS] = r->webhook_host,
-                                     [OWN_ROUTE_SANDBOXES] = r->sandbox_hosts};
+static inline const char *own_host(const Orlop__Routing *r, enum own_route kind) {
+    const char *const hosts[OWN_ROUTES] = {[OWN_ROUTE_API] = r->api_host,
+                                           [OWN_ROUTE_WEBHOOKS] = r->webhook_host,
+                                           [OWN_ROUTE_SANDBOXES] = r->sandbox_hosts};
     return hosts[kind];
 }
 static inline bool own_hosts_exist(const Orlop__Routing *r) {

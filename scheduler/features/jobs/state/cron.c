@@ -107,7 +107,7 @@ static void add_job_stop_entry(const struct job_scan *l, const struct service *r
     if (!e) return;
     e->app = run->app->name;
     e->service = run->name;
-    e->reason = (char *) (uintptr_t) jobs_stop_encode(reason);
+    e->reason = jobs_stop_encode(reason);
 }
 
 /* RUN is stopped as stuck, and its node can end it. */

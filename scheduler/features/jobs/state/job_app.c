@@ -113,13 +113,12 @@ static void add_referenced_resources(const struct app *a, const struct spec *p,
 /* A run only waits for its dependency S. S's static addresses may be invalid in a network that has since changed. */
 static Orlop__Service *without_stale_addresses(const struct app *app, const struct spec *p,
                                                Orlop__Service *s, struct arena *a) {
-    static char none[] = "";
     for (size_t i = 0; i < s->n_networks; i++) {
         const Orlop__ServiceNetwork *n = s->networks[i];
         if (!*n->ipv4_address && !*n->ipv6_address) continue;
         if (legacy_network_def(app, p, n->network) == spec_network(p, n->network)) continue;
         if (!(s = arena_copy(a, &s->base))) return NULL;
-        s->networks[i]->ipv4_address = s->networks[i]->ipv6_address = none;
+        s->networks[i]->ipv4_address = s->networks[i]->ipv6_address = "";
     }
     return s;
 }

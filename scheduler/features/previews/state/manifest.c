@@ -59,8 +59,7 @@ static int check_host_is_free(const struct state *s, const char *preview, const 
 
 /* The original's certificate is for other names, unless the administrator shares a wildcard certificate. */
 static void drop_unshared_certificate(const struct origin *o, Orlop__Route *r) {
-    static char none[] = "";
-    if (!is_shared(o, r->certificate) || !is_shared(o, r->key)) r->certificate = r->key = none;
+    if (!is_shared(o, r->certificate) || !is_shared(o, r->key)) r->certificate = r->key = "";
 }
 
 static int rewrite_routes(const struct origin *o, Orlop__App *app, bool is_partial, struct arena *a,

@@ -21,7 +21,7 @@ static int ignore_unless_enomem(int result) {
 /* --- owned objects --- */
 
 /* Call after the row that owned the snapshot NAME has changed. */
-static int remove_snapshot_if_unowned(struct state *s, char *tenant, char *name) {
+static int remove_snapshot_if_unowned(struct state *s, const char *tenant, const char *name) {
     Orlop__SnapRemoveRequest r = ORLOP__SNAP_REMOVE_REQUEST__INIT;
     const Orlop__Snap *m = sandbox_find_snapshot(s, tenant, name);
     r.tenant = tenant;
@@ -31,7 +31,7 @@ static int remove_snapshot_if_unowned(struct state *s, char *tenant, char *name)
                : 0;
 }
 
-static int remove_unused_network(struct state *s, char *tenant) {
+static int remove_unused_network(struct state *s, const char *tenant) {
     static char name[] = SANDBOX_NETWORK;
     Orlop__NetworkRemoveRequest r = ORLOP__NETWORK_REMOVE_REQUEST__INIT;
     const struct network *n = state_network_named(s, tenant, name);
@@ -164,8 +164,8 @@ static int put_template(struct state *s, const char *id, const Orlop__SandboxTem
 static int take_tags_from(struct state *s, const Orlop__SandboxTemplate *old,
                           const Orlop__SandboxTemplate *t) {
     size_t n;
-    char *const *tags = sandbox_template_tags(old, &n);
-    auto_free char **left = mem_array(n, sizeof *left);
+    const char *const *tags = sandbox_template_tags(old, &n);
+    auto_free const char **left = mem_array(n, sizeof *left);
     Orlop__SandboxTemplate next = *old;
     if (!left) return -ENOMEM;
 
@@ -319,7 +319,7 @@ static void remove_leftovers_of_tenant(struct state *s, const char *tenant) {
     if (s->rules < RULES_SANDBOX_RECIPES) return;
     map_each (const Orlop__SandboxTemplate, t, &s->sandbox_templates)
         if (str_eq(t->tenant, tenant)) ensure(put_template(s, t->id, NULL, NULL) != -ENOMEM);
-    ensure(remove_unused_network(s, (char *) (uintptr_t) tenant) == 0);
+    ensure(remove_unused_network(s, tenant) == 0);
 }
 
 const struct state_feature sandboxes_state = {

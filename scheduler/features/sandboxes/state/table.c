@@ -22,15 +22,15 @@ const Orlop__Sandbox *sandbox_lookup(const struct state *s, const char *tenant, 
     return NULL;
 }
 
-char *const *sandbox_template_tags(const Orlop__SandboxTemplate *t, size_t *ret_n) {
-    static char name[] = SANDBOX_DEFAULT_TAG, *const only_default[] = {name};
+const char *const *sandbox_template_tags(const Orlop__SandboxTemplate *t, size_t *ret_n) {
+    static const char *const only_default[] = {SANDBOX_DEFAULT_TAG};
     *ret_n = t->n_tags ? t->n_tags : 1;
     return t->n_tags ? t->tags : only_default;
 }
 
 bool sandbox_template_has_tag(const Orlop__SandboxTemplate *t, const char *tag) {
     size_t n;
-    char *const *tags = sandbox_template_tags(t, &n);
+    const char *const *tags = sandbox_template_tags(t, &n);
     for (size_t i = 0; i < n; i++)
         if (str_eq(tags[i], tag)) return true;
     return false;
@@ -182,7 +182,7 @@ bool sandbox_snapshot_is_owned(const struct state *s, const Orlop__Snap *m) {
     return template && template_owns(template, m->name);
 }
 
-char *sandbox_saved_files(const Orlop__Sandbox *m) {
+const char *sandbox_saved_files(const Orlop__Sandbox *m) {
     return m->phase == SANDBOX_PAUSED || m->phase == SANDBOX_STARTING ? m->snapshot : m->last_pause;
 }
 

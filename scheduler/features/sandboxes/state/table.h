@@ -31,7 +31,7 @@ const Orlop__Sandbox *sandbox_lookup(const struct state *s, const char *tenant, 
 const Orlop__SandboxTemplate *sandbox_template_lookup(const struct state *s, const char *tenant,
                                                       const char *name, struct err *why);
 /* T's tags, of which there is at least one. */
-char *const *sandbox_template_tags(const Orlop__SandboxTemplate *t, size_t *ret_n);
+const char *const *sandbox_template_tags(const Orlop__SandboxTemplate *t, size_t *ret_n);
 bool sandbox_template_has_tag(const Orlop__SandboxTemplate *t, const char *tag);
 /* The sandbox whose current run SVC is, or NULL. */
 const Orlop__Sandbox *sandbox_of_service(const struct service *svc);
@@ -68,7 +68,7 @@ bool sandbox_snapshot_is_owned(const struct state *s, const Orlop__Snap *m);
 /* The template that owns the snapshot NAME, or whose helper does; or NULL. */
 const Orlop__SandboxTemplate *sandbox_template_of_snapshot(const struct state *s, const char *name);
 /* The snapshot with M's files as of its last pause; "": none. */
-char *sandbox_saved_files(const Orlop__Sandbox *m);
+const char *sandbox_saved_files(const Orlop__Sandbox *m);
 
 /* Whether the files of TENANT's ("": none) paused sandboxes get a second copy and are backed up. */
 bool sandbox_tenant_keeps_files(const struct state *s, const char *tenant);

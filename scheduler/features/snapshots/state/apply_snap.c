@@ -120,8 +120,9 @@ int apply__snap_remove(struct state *s, const Orlop__SnapRemoveRequest *r, struc
 }
 
 /* Adds WORD to the list *V, or removes it if GONE is set. */
-static int set_list_member(struct arena *a, char ***v, size_t *n, char *word, bool gone) {
-    char **words = arena_alloc(a, (*n + 1) * sizeof *words);
+static int set_list_member(struct arena *a, const char ***v, size_t *n, const char *word,
+                           bool gone) {
+    const char **words = arena_alloc(a, (*n + 1) * sizeof *words);
     size_t kept = 0;
     if (!words) return -ENOMEM;
     for (size_t i = 0; i < *n; i++)

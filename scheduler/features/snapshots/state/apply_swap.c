@@ -57,7 +57,6 @@ static void trigger_service_replanning(struct state *s, const Orlop__Swap *w) {
 
 /* NEXT is a shallow copy of the stored swap; its pointers are invalid afterwards. */
 static int enter_phase(struct state *s, Orlop__Swap next, Orlop__Swap__Phase phase) {
-    static char none[] = "";
     char text[2 * ERR_TEXT_MAX], app[TENANT_FULL_MAX], said[ERR_TEXT_MAX];
     snprintf(said, sizeof said, "%s", next.text);
     str_make_printable(said, ""); /* truncated UTF-8 could not be stored */
@@ -77,7 +76,7 @@ static int enter_phase(struct state *s, Orlop__Swap next, Orlop__Swap__Phase pha
             if (snaps__queue_node_for_gc(s, next.fills[i]->node) < 0) return -ENOMEM;
         if (!keeps_services) next.n_services = 0;
         next.n_fills = next.n_only = next.n_notes = next.n_bind_homes = 0;
-        next.manifest = next.before = none;
+        next.manifest = next.before = "";
     }
     int r = snaps__set_swap(s, &next);
     if (!r) apply__emit_app_event(s, CHANGE_SWAP, app, text);
@@ -86,7 +85,7 @@ static int enter_phase(struct state *s, Orlop__Swap next, Orlop__Swap__Phase pha
 
 /* Fails the swap, or starts to undo it if files may already have been replaced. */
 static int abort_swap(struct state *s, Orlop__Swap next, const char *why) {
-    next.text = (char *) (uintptr_t) why;
+    next.text = why;
     if (next.phase < ORLOP__SWAP__PHASE__SWAPPING)
         return enter_phase(s, next, ORLOP__SWAP__PHASE__FAILED);
     next.back = true;

@@ -335,7 +335,7 @@ int clone_plan(struct arena *a, const struct state *s, const Orlop__Snap *m,
 }
 
 int clone_plan_test_restore(struct arena *a, const struct state *s, const Orlop__Snap *m,
-                            char *name, Orlop__SwapBeginRequest *ret, struct err *why) {
+                            const char *name, Orlop__SwapBeginRequest *ret, struct err *why) {
     Orlop__AppCloneRequest q = ORLOP__APP_CLONE_REQUEST__INIT;
     struct cloning c = {.arena = a, .s = s, .snap = m, .asked = &q, .verification = true};
     q.name = name;
@@ -390,7 +390,7 @@ int clone_precheck(struct arena *a, const struct state *s, const Orlop__AppClone
     return precheck(a, s, q, false, why);
 }
 
-int clone_precheck_preview(struct arena *a, const struct state *s, char *original, char *name,
+int clone_precheck_preview(struct arena *a, const struct state *s, const char *original, char *name,
                            struct err *why) {
     Orlop__AppCloneRequest q = ORLOP__APP_CLONE_REQUEST__INIT;
     q.app = original;

@@ -14,7 +14,8 @@ must_use int clone_plan(struct arena *a, const struct state *s, const Orlop__Sna
                         struct err *why);
 /* The same for a test restore: the clone NAME has no egress and no published ports. */
 must_use int clone_plan_test_restore(struct arena *a, const struct state *s, const Orlop__Snap *m,
-                                     char *name, Orlop__SwapBeginRequest *ret, struct err *why);
+                                     const char *name, Orlop__SwapBeginRequest *ret,
+                                     struct err *why);
 /* The same for a preview: the clone NAME of the manifest ORIGINAL gets only volumes (clone_inert.h). M need not be stored. */
 must_use int clone_plan_preview(struct arena *a, const struct state *s, const Orlop__Snap *m,
                                 const Orlop__App *original, char *name,
@@ -22,7 +23,7 @@ must_use int clone_plan_preview(struct arena *a, const struct state *s, const Or
 /* Run the same checks before the snapshot is taken. */
 must_use int clone_precheck(struct arena *a, const struct state *s, const Orlop__AppCloneRequest *q,
                             struct err *why);
-must_use int clone_precheck_preview(struct arena *a, const struct state *s, char *original,
+must_use int clone_precheck_preview(struct arena *a, const struct state *s, const char *original,
                                     char *name, struct err *why);
 
 #endif

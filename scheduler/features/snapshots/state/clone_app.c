@@ -24,12 +24,10 @@ struct renaming {
     Orlop__App *app; /* has its new name */
     Orlop__Swap *swap;
     const struct clone_options *options;
-    char *original;                    /* the app's previous name */
+    const char *original;              /* the app's previous name */
     const struct clone_context *later; /* NULL: the clone is being created */
     const struct strv *only;           /* with LATER: the services that will run; empty: all */
 };
-
-static char dropped[] = "";
 
 static printf_like(2, 3) void note_change(struct renaming *c, const char *fmt, ...) {
     char text[ERR_TEXT_MAX] = "and more";
@@ -49,16 +47,16 @@ static bool is_preview(const struct renaming *c) {
     return c->later && c->later->preview;
 }
 
-static char *prefix_with_app(struct renaming *c, char between, const char *rest) {
+static const char *prefix_with_app(struct renaming *c, char between, const char *rest) {
     size_t size = strlen(c->app->name) + strlen(rest) + 2;
     char *name = arena_alloc(c->arena, size);
     if (name) snprintf(name, size, "%s%c%s", c->app->name, between, rest);
-    return name ? name : dropped;
+    return name ? name : "";
 }
 
 /* --- bind mounts ----------------------------------------------------------------------------- */
 
-static char *add_bind_volume(struct renaming *c, const char *path) {
+static const char *add_bind_volume(struct renaming *c, const char *path) {
     char key[CLONE_KEY_MAX];
     Orlop__App *app = c->app;
     clone_bind_key(path, key);
@@ -66,7 +64,7 @@ static char *add_bind_volume(struct renaming *c, const char *path) {
         if (str_eq(app->volumes[i]->key, key)) return app->volumes[i]->key;
     Orlop__Volume **all = arena_alloc(c->arena, (app->n_volumes + 1) * sizeof *all),
                   *v = pb_new(c->arena, volume);
-    if (!all || !v || !(v->key = arena_strdup(c->arena, key))) return dropped;
+    if (!all || !v || !(v->key = arena_strdup(c->arena, key))) return "";
     v->name = prefix_with_app(c, '_', key);
     for (size_t i = 0; i < app->n_volumes; i++) all[i] = app->volumes[i];
     all[app->n_volumes++] = v;
@@ -95,7 +93,7 @@ static void replace_binds_with_volumes(struct renaming *c, Orlop__Service *d) {
         if (!subpath) continue;
         volume.kind = ORLOP__MOUNT__KIND__VOLUME;
         volume.source = add_bind_volume(c, path);
-        volume.subpath = (char *) (uintptr_t) subpath;
+        volume.subpath = subpath;
         volume.target = m->target;
         volume.read_only = m->read_only;
         volume.nocopy = true;
@@ -192,9 +190,9 @@ static bool drop_traefik_labels(Orlop__KeyValue **labels, size_t *n) {
     return *n < had;
 }
 
-static void add_alias(struct renaming *c, Orlop__ServiceNetwork *n, char *alias) {
+static void add_alias(struct renaming *c, Orlop__ServiceNetwork *n, const char *alias) {
     if (pb_list_has(n->aliases, n->n_aliases, alias)) return;
-    char **all = arena_alloc(c->arena, (n->n_aliases + 1) * sizeof *all);
+    const char **all = arena_alloc(c->arena, (n->n_aliases + 1) * sizeof *all);
     if (!all) return;
     for (size_t i = 0; i < n->n_aliases; i++) all[i] = n->aliases[i];
     all[n->n_aliases++] = alias;
@@ -223,7 +221,7 @@ static void drop_routes(struct renaming *c, Orlop__Service *d) {
 
     bool had_labels = drop_traefik_labels(d->labels, &d->n_labels);
     had_labels |= drop_traefik_labels(d->service_labels, &d->n_service_labels);
-    d->unread_labels = dropped;
+    d->unread_labels = "";
 
     if (!d->n_routes && (had || had_labels))
         note_change(c, "%s has no routes: the original keeps them", d->name);
@@ -262,9 +260,8 @@ static int replace_extra_hosts(struct renaming *c) {
 
 /* A test restore must not reach, or take capacity from, anything else. */
 static void isolate_service(Orlop__Service *d) {
-    static char no_egress[] = "none";
     d->n_ports = 0;
-    if (d->n_networks) d->egress = no_egress;
+    if (d->n_networks) d->egress = "none";
     if (d->choice) d->choice->priority = 0;
 }
 
@@ -301,7 +298,7 @@ static void adapt_service_for_clone(struct renaming *c, Orlop__Service *d) {
         Orlop__ServiceNetwork *n = d->networks[i];
         if (*n->ipv4_address || *n->ipv6_address || *n->mac_address)
             note_change(c, "%s gets new addresses", d->name);
-        n->ipv4_address = n->ipv6_address = n->mac_address = dropped;
+        n->ipv4_address = n->ipv6_address = n->mac_address = "";
     }
     if (runs_beside_original(c)) drop_data_policies(c, d);
     if (is_preview(c)) exclude_from_backups(c, d);
@@ -398,7 +395,7 @@ static void adapt_network_for_clone(struct renaming *c, Orlop__Network *n) {
     if (*n->subnet) note_change(c, "network %s gets a new subnet instead of %s", n->key, n->subnet);
     n->name = prefix_with_app(c, '_', n->key);
     n->external = false;
-    n->subnet = n->gateway = n->ip_range = dropped;
+    n->subnet = n->gateway = n->ip_range = "";
     n->n_aux_addresses = 0;
     if (n->ipv6 && *n->ipv6->subnet)
         note_change(c, "network %s gets a new subnet instead of %s", n->key, n->ipv6->subnet);
@@ -435,7 +432,7 @@ static int adapt_app(struct renaming *c, struct err *why) {
 int clone_app(struct arena *a, Orlop__App *app, const struct clone_options *o, Orlop__Swap *swap,
               struct err *why) {
     struct renaming c = {.arena = a, .app = app, .swap = swap, .options = o, .original = app->name};
-    char *name = o->name;
+    const char *name = o->name;
     if (!check_is_app_name(name))
         return err_say(why, -EINVAL,
                        "invalid app name \"%.80s\": use at most %d lower-case letters, digits, - "

@@ -13,9 +13,9 @@ struct strv;
 enum { CLONE_NOTES_MAX = 32 };
 
 struct clone_options {
-    char *name;
+    const char *name;
     const Orlop__Snap *snap;
-    char *const *services; /* none: all that the snapshot has */
+    const char *const *services; /* none: all that the snapshot has */
     size_t n_services;
     bool verification; /* cut the clone off, and omit stateless services that cannot be cloned */
 };

@@ -10,7 +10,7 @@
 struct clone_context {
     const struct state *state;
     char key[TENANT_FULL_MAX]; /* in state.apps */
-    char *original_name;
+    const char *original_name;
     const struct app *clone, *original; /* NULL: not deployed */
     const Orlop__Preview *preview;      /* NULL: an ordinary clone */
 };

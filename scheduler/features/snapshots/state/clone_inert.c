@@ -23,14 +23,13 @@ static bool is_copied(const Orlop__App *app, const Orlop__Service *d, const Orlo
 
 static Orlop__Service *make_inert_service(struct arena *a, const Orlop__App *app,
                                           const Orlop__Service *d, const Orlop__Snap *snap) {
-    static char no_network[] = "none";
     Orlop__Service *inert = pb_new(a, service);
     if (!inert) return NULL;
     inert->name = d->name;
     inert->image = d->image;
     inert->image_digest = d->image_digest;
     inert->never_pull = d->never_pull;
-    inert->network_mode = no_network;
+    inert->network_mode = "none";
     inert->placement = d->placement;
 
     /* These two determine how a volume is stored. */

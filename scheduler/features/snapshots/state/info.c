@@ -8,10 +8,6 @@
 #include "proto/validate/snapshot_file.h"
 #include "scheduler/state/apps/names.h"
 
-static char *cast_away_const(const char *text) {
-    return (char *) (uintptr_t) text;
-}
-
 const Orlop__Snap *snap_lookup(const struct state *s, const char *app, const char *name,
                                struct err *why) {
     char key[TENANT_FULL_MAX];
@@ -127,7 +123,7 @@ const char *snap_describe_place(const char *app, const Orlop__SnapPlace *p,
     return buf;
 }
 
-int snap_fail_part_unavailable(const struct state *s, const char *what, char *const *holders,
+int snap_fail_part_unavailable(const struct state *s, const char *what, const char *const *holders,
                                size_t n, struct err *why) {
     for (size_t i = 0; i < n; i++) {
         const struct node *node = state_node(s, holders[i]);
@@ -148,7 +144,7 @@ static void add_part_info(struct arena *a, Orlop__SnapInfo *to, const Orlop__Sna
     char owner[STATE_NAME_MAX];
     Orlop__SnapPartInfo *one = pb_new(a, snap_part_info);
     if (!one) return;
-    one->kind = cast_away_const(part_kind_name(p->place));
+    one->kind = part_kind_name(p->place);
     one->of = arena_strdup(a, part_owner_name(m->app, p->place, owner));
     one->tree = p->tree;
     one->bytes = p->bytes;
@@ -191,7 +187,7 @@ Orlop__SnapInfo *snap_info(struct arena *a, const struct state *s, const Orlop__
     bool away = false, partial = false;
     if (!out) return NULL;
     out->name = m->name;
-    out->app = cast_away_const(tenant_bare(m->app));
+    out->app = tenant_bare(m->app);
     out->services = m->services;
     out->n_services = m->n_services;
     out->moment_unix_ms = m->moment_unix_ms;
@@ -220,10 +216,7 @@ Orlop__SnapInfo *snap_info(struct arena *a, const struct state *s, const Orlop__
         away |= anywhere && !snap_live_node_with_part(s, p, NULL);
         if (whole) add_part_info(a, out, m, p);
     }
-    out->state = cast_away_const(snap_is_lost(s, m) ? "lost"
-                                 : away             ? "away"
-                                 : partial          ? "partial"
-                                                    : "whole");
+    out->state = snap_is_lost(s, m) ? "lost" : away ? "away" : partial ? "partial" : "whole";
     add_copy_infos(a, s, out, m);
     if (whole) add_image_infos(a, out, m, snaps_manifest(s, m->manifest));
     return a->exhausted ? NULL : out;

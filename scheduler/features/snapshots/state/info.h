@@ -32,7 +32,7 @@ const struct node *snap_live_node_with_all_parts(const struct state *s, const Or
 /* The node of a scheduler, which is trusted with everything; NULL: none is up. */
 const struct node *snap_pick_scheduler_node(const struct state *s);
 /* -EHOSTDOWN, with the node and the remedy: none of the N HOLDERS of WHAT is reachable. */
-int snap_fail_part_unavailable(const struct state *s, const char *what, char *const *holders,
+int snap_fail_part_unavailable(const struct state *s, const char *what, const char *const *holders,
                                size_t n, struct err *why);
 /* "volume shop_data", "the files of shop-web-1" */
 const char *snap_describe_place(const char *app, const Orlop__SnapPlace *p,

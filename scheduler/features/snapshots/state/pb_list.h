@@ -22,7 +22,7 @@ static inline void *pb_list_with(struct arena *a, void *v, size_t *n, const void
 #define PB_LIST_ADD(a, m, field, item)                                                             \
     ((m)->field = pb_list_with((a), (m)->field, &(m)->n_##field, (item)))
 
-static inline bool pb_list_has(char *const *v, size_t n, const char *word) {
+static inline bool pb_list_has(const char *const *v, size_t n, const char *word) {
     for (size_t i = 0; i < n; i++)
         if (str_eq(v[i], word)) return true;
     return false;

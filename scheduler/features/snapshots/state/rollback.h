@@ -19,7 +19,7 @@ enum rollback_binds {
 };
 
 struct rollback_options {
-    char *const *services; /* none: all that the snapshot has */
+    const char *const *services; /* none: all that the snapshot has */
     size_t n_services;
     const char *path; /* restore only this path of the one service, and no revision; may be NULL */
     enum rollback_binds binds;

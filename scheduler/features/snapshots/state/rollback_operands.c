@@ -51,7 +51,7 @@ static int fail_not_saved(const struct rollback *b, const char *operand, struct 
 }
 
 int rollback__resolve_operands(struct rollback *b, struct err *why) {
-    char *const *operands = b->options->services;
+    const char *const *operands = b->options->services;
     b->by_volume = b->options->n_services && means_saved_volume(b, operands[0]);
 
     for (size_t i = 0; i < b->options->n_services; i++) {

@@ -85,7 +85,7 @@ static int add_volume_target(struct choice *c, const struct node *n, const char 
         return fail_or_skip_unavailable(c, &lost, why);
     Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
     place.kind = ORLOP__SNAP_PLACE__KIND__VOLUME;
-    place.volume = (char *) (uintptr_t) name;
+    place.volume = name;
     return map_set(&c->volumes, name, c) < 0 ? -ENOMEM
                                              : selection_add_capture_target(c, n, place, "");
 }
@@ -119,7 +119,7 @@ static bool wants_bind(const struct choice *c, const struct data_mount *d) {
            c->flags & (d->kind == DATA_KIND(BIND) ? SELECT_BINDS : SELECT_BACKUP);
 }
 
-static int add_bind_target(struct choice *c, const struct node *n, char *path, bool is_data,
+static int add_bind_target(struct choice *c, const struct node *n, const char *path, bool is_data,
                            struct err *why) {
     if (!n->up) return fail_or_skip_down_node(c, n, "host path", path, why);
     const Orlop__CaptureRequest *q = request_for_node(c, n);
@@ -268,7 +268,7 @@ static int add_accepted_service(struct choice *c, const struct app *a,
                                 const struct spec_service *def, struct err *why) {
     const struct service *svc = map_get(&a->services, def->def->name);
     struct service removed = {
-        .name = def->def->name, .app = state_app(a->state, a->name), .removed = true};
+        .name = str_writable(def->def->name), .app = state_app(a->state, a->name), .removed = true};
     list_init(&removed.tasks);
     return add_service(c, svc && !svc->removed ? svc : &removed, def, why);
 }
@@ -344,7 +344,7 @@ static int note_unselected_data(struct choice *c, const struct app *a) {
     for (size_t i = 0; i < data.n; i++) {
         Orlop__DataEntry e = *data.v[i];
         if (e.lost || !is_replica_selected(c, e.service, e.slot) || has_visited(c, &e)) continue;
-        if (e.kind != DATA_KIND(BIND)) e.name = (char *) (uintptr_t) tenant_bare(e.name);
+        if (e.kind != DATA_KIND(BIND)) e.name = tenant_bare(e.name);
         selection_note_omission(c, "%s on node %s, which %s", data_describe(&e, what), e.node,
                                 e.diverged ? "is a diverged copy" : "no saved replica uses");
     }
@@ -373,8 +373,8 @@ static int check_not_removing_or_swapping(const struct state *s, const char *app
                                                          : 0;
 }
 
-int selection_make_with(struct choice *c, const struct app *a, char *const *services, size_t n,
-                        uint32_t slot, unsigned flags, struct err *why) {
+int selection_make_with(struct choice *c, const struct app *a, const char *const *services,
+                        size_t n, uint32_t slot, unsigned flags, struct err *why) {
     *c = (struct choice){.snap = ORLOP__SNAP__INIT, .flags = flags};
     c->spec = release_pin_accepted(a);
     arena_init(&c->arena, PB_LIST_BUDGET_BYTES);
@@ -403,7 +403,7 @@ int selection_make_with(struct choice *c, const struct app *a, char *const *serv
     return r;
 }
 
-int selection_make(struct choice *c, const struct app *a, char *const *services, size_t n,
+int selection_make(struct choice *c, const struct app *a, const char *const *services, size_t n,
                    uint32_t slot, struct err *why) {
     return selection_make_with(c, a, services, n, slot, 0, why);
 }
@@ -558,7 +558,7 @@ int selection_check_still_valid(const struct choice *c, const struct state *s, s
 }
 
 int selection_resolve_subject(const struct state *s, const char *app, const char *subject,
-                              const struct app **ret, char **ret_service, uint32_t *ret_slot,
+                              const struct app **ret, const char **ret_service, uint32_t *ret_slot,
                               struct err *why) {
     char full[TENANT_FULL_MAX];
     const struct app *here = state_app(s, app);

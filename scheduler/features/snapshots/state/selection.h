@@ -41,9 +41,9 @@ struct choice {
 };
 
 /* Selects N SERVICES of A (0: all), or one service's replica SLOT. Call selection_fini even after a failure. */
-must_use int selection_make(struct choice *c, const struct app *a, char *const *services, size_t n,
-                            uint32_t slot, struct err *why);
-must_use int selection_make_with(struct choice *c, const struct app *a, char *const *services,
+must_use int selection_make(struct choice *c, const struct app *a, const char *const *services,
+                            size_t n, uint32_t slot, struct err *why);
+must_use int selection_make_with(struct choice *c, const struct app *a, const char *const *services,
                                  size_t n, uint32_t slot, unsigned flags, struct err *why);
 /* Selects the volumes and bind mounts of A. The notes list only data that is not covered. */
 must_use int selection_make_for_backup(struct choice *c, const struct app *a, struct err *why);
@@ -78,7 +78,7 @@ must_use int selection_check_still_valid(const struct choice *c, const struct st
 /* Resolves SUBJECT to a service, app or container, relative to APP, which carries the tenant. Either may be "".
  * *RET_SERVICE NULL: the whole app. */
 must_use int selection_resolve_subject(const struct state *s, const char *app, const char *subject,
-                                       const struct app **ret, char **ret_service,
+                                       const struct app **ret, const char **ret_service,
                                        uint32_t *ret_slot, struct err *why);
 
 #endif

@@ -456,7 +456,7 @@ int snaps_save_state(struct arena *a, const struct state *s, Orlop__Snapshot *ou
     for (size_t i = 0; map_next(&s->snaps->manifests, &i, &digest, &row);) {
         Orlop__SnapManifest *one = m->manifests[m->n_manifests++] = pb_new(a, snap_manifest);
         if (!one) return -ENOMEM;
-        one->digest = (char *) (uintptr_t) digest;
+        one->digest = digest;
         one->app = row;
     }
     return 0;

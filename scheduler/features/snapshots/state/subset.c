@@ -49,7 +49,8 @@ bool subset_service_uses_place(const struct spec *p, const struct spec_service *
 }
 
 int subset_filter_by_services(struct arena *a, const struct spec *p, const Orlop__Snap *m,
-                              char *const *services, size_t n, Orlop__Snap *ret, struct err *why) {
+                              const char *const *services, size_t n, Orlop__Snap *ret,
+                              struct err *why) {
     if (n > SUBSET_SERVICES_MAX)
         return err_say(why, -E2BIG, "select at most %d services", SUBSET_SERVICES_MAX);
     *ret = *m;

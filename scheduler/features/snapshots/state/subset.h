@@ -15,7 +15,7 @@ bool subset_service_uses_place(const struct spec *p, const struct spec_service *
                                const Orlop__SnapPlace *place);
 /* Makes RET a view of M with only the N SERVICES, which it must have. P is M's revision. RET borrows from M, and allocates in A. */
 must_use int subset_filter_by_services(struct arena *a, const struct spec *p, const Orlop__Snap *m,
-                                       char *const *services, size_t n, Orlop__Snap *ret,
+                                       const char *const *services, size_t n, Orlop__Snap *ret,
                                        struct err *why);
 
 #endif

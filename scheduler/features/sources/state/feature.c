@@ -76,14 +76,13 @@ static bool is_valid_promotion(const Orlop__Promotion *p) {
 }
 
 static int promote(struct state *s, const Orlop__SourcePromoteRequest *r, struct err *why) {
-    static char none[] = "";
     const int e = sources_check_promotion_target(s, r->app, why);
     if (e < 0) return e;
     if (!is_valid_promotion(r->promotion)) return err_say(why, -EINVAL, "invalid promotion");
 
     Orlop__StoredSource m = *sources_find(s, r->app);
     m.promotion = r->promotion;
-    m.handled = none; /* the same commit may have other images now */
+    m.handled = ""; /* the same commit may have other images now */
     m.changed_idx = s->applied_idx;
     return sources_put(s, &m, why);
 }
@@ -91,7 +90,7 @@ static int promote(struct state *s, const Orlop__SourcePromoteRequest *r, struct
 /* Removes the logs of M's older runs that exceed its share of SOURCE_LOGS_BYTES. COPIES holds the changed runs. */
 static void drop_excess_logs(const struct state *s, Orlop__StoredSource *m,
                              Orlop__SourceRun copies[static SOURCE_RUNS_MAX]) {
-    static char dropped[] = "(the log was dropped, because the cluster has many sources)\n";
+    static const char dropped[] = "(the log was dropped, because the cluster has many sources)\n";
     const size_t share = SOURCE_LOGS_BYTES / map_len(&s->sources);
     size_t bytes = strlen(m->runs[0]->log);
     for (size_t i = 1; i < m->n_runs; i++) {
@@ -162,10 +161,9 @@ static int admit_write(const struct state *s, Orlop__Entry__WhatCase what, const
 /* Otherwise the next push would undo `orlop down`. */
 static int pause_source_of_removed_app(struct state *s, const char *app, bool) {
     Orlop__StoredSource *m = map_get(&s->sources, app);
-    static char none[] = "";
     if (!m) return 0;
     m->paused = true;
-    m->handled = none;
+    m->handled = "";
     m->changed_idx = s->applied_idx;
     return preview_sources_update(s, app);
 }

@@ -21,9 +21,10 @@ bool source_run_is_rejected(const Orlop__SourceRun *run) {
 static void free_source(void *row) {
     const Orlop__StoredSource *m = row;
     if (!m) return;
-    explicit_bzero(m->credentials->ssh_key, strlen(m->credentials->ssh_key));
-    explicit_bzero(m->credentials->token, strlen(m->credentials->token));
-    explicit_bzero(m->credentials->status_token, strlen(m->credentials->status_token));
+    explicit_bzero(str_writable(m->credentials->ssh_key), strlen(m->credentials->ssh_key));
+    explicit_bzero(str_writable(m->credentials->token), strlen(m->credentials->token));
+    explicit_bzero(str_writable(m->credentials->status_token),
+                   strlen(m->credentials->status_token));
     row_free(row);
 }
 
@@ -36,7 +37,7 @@ int sources_put(struct state *s, const Orlop__StoredSource *m, struct err *why) 
     return r;
 }
 
-static bool same_list(char *const *a, size_t n_a, char *const *b, size_t n_b) {
+static bool same_list(const char *const *a, size_t n_a, const char *const *b, size_t n_b) {
     for (size_t i = 0; i < n_a && i < n_b; i++)
         if (!str_eq(a[i], b[i])) return false;
     return n_a == n_b;

@@ -72,7 +72,8 @@ static int plan_change(const struct state *s, const Orlop__SsoChangeRequest *r,
 
 static void fini(struct state *s) {
     if (s->sso)
-        explicit_bzero(s->sso->provider->client_secret, strlen(s->sso->provider->client_secret));
+        explicit_bzero(str_writable(s->sso->provider->client_secret),
+                       strlen(s->sso->provider->client_secret));
     row_free(steal_ptr(&s->sso));
 }
 

@@ -192,12 +192,11 @@ static int check_task_needs_no_failover(const struct task *t, struct err *why) {
 /* --- nodes, backups and tenants -------------------------------------------------------------- */
 
 static int update_standbys_on_disk_loss(struct state *s, const struct node *n) {
-    static char none[] = "";
     const Orlop__Standby *m;
     int r = 0;
     for (size_t i = 0; !r && (m = snaps_next_standby(s, &i));) {
         Orlop__Standby orphan = *m;
-        orphan.primary = none;
+        orphan.primary = "";
         orphan.mod = s->applied_idx;
         if (str_eq(m->node, n->name))
             r = snaps__delete_standby(s, m);

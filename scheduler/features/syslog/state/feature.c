@@ -27,7 +27,8 @@ static int check_request(const Orlop__SyslogSetRequest *r, struct err *why) {
 }
 
 static void clear_server(struct state *s) {
-    if (s->syslog && *s->syslog->key) explicit_bzero(s->syslog->key, strlen(s->syslog->key));
+    if (s->syslog && *s->syslog->key)
+        explicit_bzero(str_writable(s->syslog->key), strlen(s->syslog->key));
     row_free(steal_ptr(&s->syslog));
 }
 

@@ -24,7 +24,7 @@ struct tenant {
     Orlop__Tenant m; /* first, for state_tenant(); its strings are below */
     char name[TENANT_NAME_MAX], isolation[16], cpuset[VALUE_CPUSET_MAX];
     char egress[EGRESS_POLICY_MAX], app[CHECK_NAME_MAX + 1];
-    char *hosts[]; /* the strings follow the array */
+    const char *hosts[]; /* the strings follow the array */
 };
 
 int tenants_prefix_volume_names(const struct state *s, struct spec *p) {
@@ -102,7 +102,7 @@ int tenants_check_isolation(const struct state *s, const char *tenant, const Orl
     return refuse_isolation(t, d, machine ? "microvm" : "container", why);
 }
 
-int tenants_for_each_image(const Orlop__App *app, char *const *only, size_t n_only,
+int tenants_for_each_image(const Orlop__App *app, const char *const *only, size_t n_only,
                            tenants_image ask, void *ctx, struct err *why) {
     int r = 0;
     for (size_t i = 0; r == 0 && i < app->n_services; i++) {
@@ -128,7 +128,7 @@ static int check_pinned(void *ctx, const Orlop__Service *d, const char *image, c
                    d->name, app->tenant, image);
 }
 
-int tenants_check_images_pinned(const Orlop__App *app, char *const *only, size_t n_only,
+int tenants_check_images_pinned(const Orlop__App *app, const char *const *only, size_t n_only,
                                 struct err *why) {
     void *ctx = (void *) (uintptr_t) app;
     return *app->tenant ? tenants_for_each_image(app, only, n_only, check_pinned, ctx, why) : 0;

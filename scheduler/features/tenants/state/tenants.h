@@ -26,12 +26,12 @@ must_use int tenants_check_isolation(const struct state *s, const char *tenant,
 /* Calls ASK once for each image of APP's services, or of those in ONLY, until it fails. */
 typedef int (*tenants_image)(void *ctx, const Orlop__Service *d, const char *image,
                              const char *digest, struct err *why);
-must_use int tenants_for_each_image(const Orlop__App *app, char *const *only, size_t n_only,
+must_use int tenants_for_each_image(const Orlop__App *app, const char *const *only, size_t n_only,
                                     tenants_image ask, void *ctx, struct err *why);
 /* -EPERM if an image of the services in ONLY (empty: all) lacks a digest. On a node, a bare name could resolve to an
  * image pulled with another tenant's credentials. */
-must_use int tenants_check_images_pinned(const Orlop__App *app, char *const *only, size_t n_only,
-                                         struct err *why);
+must_use int tenants_check_images_pinned(const Orlop__App *app, const char *const *only,
+                                         size_t n_only, struct err *why);
 
 int apply__tenant_set(struct state *s, const Orlop__TenantSetRequest *r, struct err *why);
 int apply__tenant_remove(struct state *s, const Orlop__TenantRemoveRequest *r, struct err *why);

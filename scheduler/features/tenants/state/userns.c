@@ -6,8 +6,8 @@
 #include "proto/model/userns_mode.h"
 #include "scheduler/state/policy.h"
 
-char *tenant_userns_intern(const char *setting) {
-    static char on[] = "auto", off[] = "host", unset[] = "";
+const char *tenant_userns_intern(const char *setting) {
+    static const char on[] = "auto", off[] = "host", unset[] = "";
     return str_eq(setting, on) ? on : str_eq(setting, off) ? off : unset;
 }
 

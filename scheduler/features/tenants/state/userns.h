@@ -11,7 +11,7 @@ must_use int tenant_userns_admit(const struct state *s, const Orlop__TenantSetRe
 /* In apply: completes T, which replaces OLD (may be NULL). */
 void tenant_userns_assign(const struct state *s, const Orlop__Tenant *old, Orlop__Tenant *t);
 /* A static copy of the setting. */
-char *tenant_userns_intern(const char *setting);
+const char *tenant_userns_intern(const char *setting);
 /* Gives the services of APP a user namespace if its tenant T (may be NULL) requires one. */
 void tenant_userns_apply_to_services(const Orlop__Tenant *t, const Orlop__App *app);
 

@@ -48,7 +48,7 @@ static void free_row(void *row) {
     const Orlop__AppVariables *m = row;
     for (size_t i = 0; m && i < m->n_variables; i++) {
         const Orlop__Variable *v = m->variables[i];
-        explicit_bzero(v->value, strlen(v->value));
+        explicit_bzero(str_writable(v->value), strlen(v->value));
         if (v->data.len) explicit_bzero(v->data.data, v->data.len);
     }
     row_free(row);

@@ -79,7 +79,7 @@ static void wait_for_leader(void) {
     while (!sched.ready) uv_run(&loop, UV_RUN_ONCE);
 }
 
-static struct bus_stream *set_quota(char *tenant, uint32_t tasks) {
+static struct bus_stream *set_quota(const char *tenant, uint32_t tasks) {
     struct bus_stream *s = new_client();
     Orlop__TenantSetRequest r = ORLOP__TENANT_SET_REQUEST__INIT;
     Orlop__Tenant t = tenancy_tenant(tenant);
@@ -92,7 +92,7 @@ static struct bus_stream *set_quota(char *tenant, uint32_t tasks) {
 }
 
 /* Deploys an app of two tasks. */
-static struct bus_stream *up_as(struct bus_stream *s, char *tenant, char *app) {
+static struct bus_stream *up_as(struct bus_stream *s, const char *tenant, const char *app) {
     struct shop shop;
     tenancy_shop_init(&shop, tenant);
     tenancy_call_it(&shop, app, app, app);
@@ -102,7 +102,7 @@ static struct bus_stream *up_as(struct bus_stream *s, char *tenant, char *app) {
     return s;
 }
 
-static struct bus_stream *up(char *tenant, char *app) {
+static struct bus_stream *up(const char *tenant, const char *app) {
     return up_as(new_client(), tenant, app);
 }
 

@@ -88,10 +88,11 @@ Orlop__ServiceStatus *describe_service(struct describe *d, const struct service 
 char *describe_printf(struct describe *d, const char *fmt, ...) {
     return arena_strdup(&d->arena, fmt);
 }
-char *blocker_of_service(struct blockers *, const struct service *, const Orlop__ServiceStatus *) {
+const char *blocker_of_service(struct blockers *, const struct service *,
+                               const Orlop__ServiceStatus *) {
     return "";
 }
-char *blocker_of_task_node(struct blockers *, const struct task *) {
+const char *blocker_of_task_node(struct blockers *, const struct task *) {
     return "";
 }
 void blockers_fini(struct blockers *) {
@@ -115,7 +116,7 @@ static int teardown(void **) {
     return uv_loop_close(&f.loop);
 }
 
-static int ask(struct bus_stream *s, char *app, uint64_t seen) {
+static int ask(struct bus_stream *s, const char *app, uint64_t seen) {
     Orlop__AppStatusRequest r = ORLOP__APP_STATUS_REQUEST__INIT;
     *s = (struct bus_stream){0};
     r.app = app;

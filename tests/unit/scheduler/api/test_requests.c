@@ -148,7 +148,7 @@ static void test_a_service_that_many_need_is_looked_at_few_times(void **state) {
 }
 
 /* In APP two services with a priority wait by turns, for more room than there is. How many are told why. */
-static size_t told_why(char *app, uint32_t replicas) {
+static size_t told_why(const char *app, uint32_t replicas) {
     struct describe d;
     struct err why;
     size_t told = 0;
@@ -162,7 +162,7 @@ static size_t told_why(char *app, uint32_t replicas) {
     return told;
 }
 
-static void up_twins(struct fixture *f, char *tenant, uint32_t replicas) {
+static void up_twins(struct fixture *f, const char *tenant, uint32_t replicas) {
     Orlop__Choice choice = ORLOP__CHOICE__INIT;
     struct shop s;
     tenancy_shop_init(&s, tenant);
@@ -253,7 +253,7 @@ static void test_who_follows_logs_forgets_tasks_that_are_gone(void **state) {
 }
 
 /* How many tasks' logs the nodes are asked for. */
-static size_t logs_read(char *name, int32_t tail) {
+static size_t logs_read(const char *name, int32_t tail) {
     static size_t n;
     Orlop__LogsRequest q = ORLOP__LOGS_REQUEST__INIT;
     q.app = "acme@shop";
@@ -288,7 +288,7 @@ static void test_a_container_that_has_moved_has_one_tail(void **state) {
 }
 
 /* Into a container of APP that has never run. There is no node for it, and its stream stays open. */
-static int copy_into_new(char *app) {
+static int copy_into_new(const char *app) {
     Orlop__CopyRequest q = ORLOP__COPY_REQUEST__INIT;
     struct task *t = add_task(state_service(&sched.state, app, "web"), 1);
     t->status.state = ORLOP__TASK_STATE__SHUTDOWN;
@@ -301,7 +301,7 @@ static int copy_into_new(char *app) {
 
 static void test_tenants_leave_places_for_copies(void **state) {
     enum { MANY = 32 };
-    char *const apps[] = {"acme@shop", "globex@shop", "shop"};
+    const char *const apps[] = {"acme@shop", "globex@shop", "shop"};
     const struct bus_stream_ops *ops = NULL;
     void *open[3 * MANY];
     size_t n = 0, got[3] = {0};

@@ -234,7 +234,7 @@ static void test_plans_are_put_off(void **state) {
 }
 
 /* An app NAME of TENANT with N jobs. */
-static struct err up_jobs(struct fixture *f, char *tenant, char *name, size_t n) {
+static struct err up_jobs(struct fixture *f, const char *tenant, const char *name, size_t n) {
     Orlop__Schedule when = ORLOP__SCHEDULE__INIT;
     Orlop__Service jobs[QUOTA_PERIODIC_MAX], *list[QUOTA_PERIODIC_MAX];
     char names[QUOTA_PERIODIC_MAX][24];
@@ -247,7 +247,8 @@ static struct err up_jobs(struct fixture *f, char *tenant, char *name, size_t n)
     s.web.n_mounts = s.web.n_networks = s.app.n_volumes = s.app.n_networks = 0;
     for (size_t i = 0; i < n; i++) {
         *(list[i] = &jobs[i]) = s.web;
-        snprintf(jobs[i].name = names[i], sizeof names[i], "job%zu", i);
+        jobs[i].name = names[i];
+        snprintf(names[i], sizeof names[i], "job%zu", i);
     }
     s.app.name = name;
     s.app.services = list;
@@ -291,7 +292,7 @@ static void test_jobs_of_a_tenant_are_few_and_wait_as_its_requests_do(void **sta
     assert_int_equal(runs_for("jobs"), QUOTA_PERIODIC_MAX);
 }
 
-static int dry_down(char *app) {
+static int dry_down(const char *app) {
     Orlop__AppRemoveRequest down = ORLOP__APP_REMOVE_REQUEST__INIT;
     Orlop__DryRunRequest q = ORLOP__DRY_RUN_REQUEST__INIT;
     Orlop__RequestId id = ORLOP__REQUEST_ID__INIT;

@@ -309,9 +309,8 @@ static int ask_logs(struct world *w, int i) {
     struct arena a;
     struct err err = {0};
     Orlop__LogBatch *answer;
-    char app[] = "shop";
     Orlop__LogsRequest r = ORLOP__LOGS_REQUEST__INIT;
-    r.app = app;
+    r.app = "shop";
     arena_init(&a, 1 << 20);
     int e = client_try(client_of(w, i), ORLOP__METHOD__LOGS, &r, &a, &answer, &err);
     arena_fini(&a);
@@ -336,7 +335,7 @@ static void test_cluster_without_a_majority_says_so(void **state) {
     write_to(w, 1, 8);
 }
 
-static int recover(struct world *w, int i, char **lost, size_t n, struct err *err) {
+static int recover(struct world *w, int i, const char **lost, size_t n, struct err *err) {
     struct arena a;
     Orlop__WriteAnswer *answer;
     Orlop__MemberRecoverRequest r = ORLOP__MEMBER_RECOVER_REQUEST__INIT;
@@ -363,7 +362,7 @@ static void wait_until_lost(struct world *w) {
 static void test_cluster_recovers_from_a_lost_majority(void **state) {
     struct world *w = *state;
     struct err err = {0};
-    char *lost[] = {w->s[2].name, w->s[3].name};
+    const char *lost[] = {w->s[2].name, w->s[3].name};
     start_three(w);
     write_to(w, 2, 1);
     assert_int_equal(recover(w, 1, lost, 2, &err), -EINVAL);
@@ -434,9 +433,8 @@ static void wait_for_task(struct world *w, int asked, struct waiting *x) {
     static const struct bus_stream_ops ops = {.closed = wait_over};
     Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
     struct bus_stream *s;
-    char app[] = "shop", task[] = "shop-web-1";
-    q.app = app;
-    q.task = task;
+    q.app = "shop";
+    q.task = "shop-web-1";
     q.seen_mark = 1;
     q.hold_ms = PATIENCE_MS;
     assert_int_equal(bus_request_pb(client_conn(client_of(w, asked)), ORLOP__METHOD__TASK_INSPECT,

@@ -73,7 +73,8 @@ static Orlop__RequestId next_request(struct fixture *f) {
     return id;
 }
 
-static struct err put_ca(struct fixture *f, char *name, char *cert, char *key, char *joined) {
+static struct err put_ca(struct fixture *f, const char *name, const char *cert, const char *key,
+                         const char *joined) {
     Orlop__StoredCa ca = ORLOP__STORED_CA__INIT;
     Orlop__EntryCa ec = ORLOP__ENTRY_CA__INIT;
     Orlop__Entry e = ORLOP__ENTRY__INIT;
@@ -88,11 +89,11 @@ static struct err put_ca(struct fixture *f, char *name, char *cert, char *key, c
     return apply_one(f, &e);
 }
 
-static struct err add_ca(struct fixture *f, char *name, char *joined) {
+static struct err add_ca(struct fixture *f, const char *name, const char *joined) {
     return put_ca(f, name, "certificate", "key", joined);
 }
 
-static struct err drop_ca(struct fixture *f, char *name) {
+static struct err drop_ca(struct fixture *f, const char *name) {
     Orlop__EntryCa ec = ORLOP__ENTRY_CA__INIT;
     Orlop__Entry e = ORLOP__ENTRY__INIT;
     ec.drop = name;
@@ -109,7 +110,7 @@ static ProtobufCBinaryData hash_of(char letter, uint8_t buf[static TOKEN_HASH_LE
     return (ProtobufCBinaryData){TOKEN_HASH_LEN, buf};
 }
 
-static struct err add_token_for(struct fixture *f, char letter, char *role, uint32_t uses,
+static struct err add_token_for(struct fixture *f, char letter, const char *role, uint32_t uses,
                                 int64_t hours) {
     uint8_t hash[TOKEN_HASH_LEN];
     Orlop__RequestId id = next_request(f);
@@ -125,11 +126,11 @@ static struct err add_token_for(struct fixture *f, char letter, char *role, uint
     return apply_one(f, &e);
 }
 
-static struct err add_token(struct fixture *f, char letter, char *role, uint32_t uses) {
+static struct err add_token(struct fixture *f, char letter, const char *role, uint32_t uses) {
     return add_token_for(f, letter, role, uses, 1);
 }
 
-static int add_token_of_tenant(struct fixture *f, Orlop__TokenKind kind, char *tenant) {
+static int add_token_of_tenant(struct fixture *f, Orlop__TokenKind kind, const char *tenant) {
     uint8_t hash[TOKEN_HASH_LEN], secret[TOKEN_SECRET_LEN] = {0};
     Orlop__RequestId id = next_request(f);
     Orlop__TokenCreateRequest r = ORLOP__TOKEN_CREATE_REQUEST__INIT;
@@ -152,7 +153,8 @@ static int add_token_of_kind(struct fixture *f, Orlop__TokenKind kind) {
 }
 
 /* TOKEN 0: none. KEY: a letter too. */
-static struct err join(struct fixture *f, char token, char *name, uint64_t id, char key, char *ca) {
+static struct err join(struct fixture *f, char token, const char *name, uint64_t id, char key,
+                       const char *ca) {
     uint8_t hash[TOKEN_HASH_LEN], digest[CERT_KEY_LEN];
     Orlop__StoredPrincipal p = ORLOP__STORED_PRINCIPAL__INIT;
     Orlop__EntryPrincipal ep = ORLOP__ENTRY_PRINCIPAL__INIT;
@@ -170,7 +172,7 @@ static struct err join(struct fixture *f, char token, char *name, uint64_t id, c
     return apply_one(f, &e);
 }
 
-static struct err leave(struct fixture *f, char *name) {
+static struct err leave(struct fixture *f, const char *name) {
     Orlop__RequestId id = next_request(f);
     Orlop__PrincipalRemoveRequest r = ORLOP__PRINCIPAL_REMOVE_REQUEST__INIT;
     Orlop__Entry e = ORLOP__ENTRY__INIT;
@@ -414,7 +416,7 @@ static void test_only_the_first_one_needs_no_token(void **state) {
 }
 
 /* NAME comes with HAS and is given GETS, letters as for join. */
-static struct err give_key(struct fixture *f, char *name, uint64_t id, char has, char gets) {
+static struct err give_key(struct fixture *f, const char *name, uint64_t id, char has, char gets) {
     uint8_t digests[2][CERT_KEY_LEN], none[CERT_KEY_LEN] = {0};
     ProtobufCBinaryData keys[] = {{CERT_KEY_LEN, digests[0]}, {CERT_KEY_LEN, digests[1]}};
     Orlop__StoredPrincipal p = ORLOP__STORED_PRINCIPAL__INIT;
@@ -476,7 +478,7 @@ static void test_keys_are_learned_anew_after_a_loss(void **state) {
 }
 
 /* An entry says that NAME keeps KEY, a letter. */
-static void fix_key(struct fixture *f, char *name, char key) {
+static void fix_key(struct fixture *f, const char *name, char key) {
     uint8_t digest[CERT_KEY_LEN];
     Orlop__StoredPrincipal p = *identities_find(&f->state, name);
     Orlop__EntryPrincipal ep = ORLOP__ENTRY_PRINCIPAL__INIT;
@@ -613,7 +615,7 @@ static void test_certificate_is_of_today_in_a_quiet_cluster(void **state) {
 }
 
 /* N members of TENANT, as in a snapshot; their names begin with LETTER. */
-static void fill(struct fixture *f, char *tenant, char letter, size_t n) {
+static void fill(struct fixture *f, const char *tenant, char letter, size_t n) {
     static Orlop__StoredPrincipal rows[IDENTITIES_MAX], *list[IDENTITIES_MAX];
     static char names[IDENTITIES_MAX][32];
     static uint8_t key[CERT_KEY_LEN];
@@ -651,7 +653,7 @@ static void test_members_of_a_tenant_leave_room_to_others(void **state) {
 }
 
 /* With a token for its people. */
-static void make_tenant(struct fixture *f, char *name) {
+static void make_tenant(struct fixture *f, const char *name) {
     uint8_t hash[32] = {(uint8_t) *name, (uint8_t) f->requests};
     Orlop__Tenant t = ORLOP__TENANT__INIT;
     Orlop__TenantSetRequest set = ORLOP__TENANT_SET_REQUEST__INIT;

@@ -79,7 +79,9 @@ static void test_nobody_renews_for_all(void **state) {
     struct crowd crowd = {.open = AT_ONCE};
     Orlop__RenewRequest q = ORLOP__RENEW_REQUEST__INIT;
     struct bus_stream *stream;
-    assert_int_equal(cert_create_csr(bob.key, &q.request, NULL), 0);
+    char *csr = NULL;
+    assert_int_equal(cert_create_csr(bob.key, &csr, NULL), 0);
+    q.request = csr;
     for (int i = 0; i < AT_ONCE; i++)
         assert_int_equal(
             bus_request_pb(client_conn(c), ORLOP__METHOD__RENEW, &q.base, &ops, &crowd, &stream),
@@ -89,7 +91,7 @@ static void test_nobody_renews_for_all(void **state) {
     assert_int_equal(crowd.given + crowd.refused, AT_ONCE);
     assert_int_equal(renew(w, &ann, NULL, &got), 0);
     client_close(c);
-    mem_free(q.request);
+    mem_free(csr);
     members_forget(&got, false);
     members_forget(&bob, false);
     members_forget(&ann, false);
@@ -127,7 +129,9 @@ static bool is_held_up(struct members *w, const char *url, struct token *t, cons
     struct identity *pinned;
     struct client *c;
     struct err err = {0};
-    assert_int_equal(cert_create_csr(key, &q.request, NULL), 0);
+    char *csr = NULL;
+    assert_int_equal(cert_create_csr(key, &csr, NULL), 0);
+    q.request = csr;
     q.secret = (ProtobufCBinaryData){sizeof t->secret, t->secret};
     assert_int_equal(identity_new_pinned(w->cluster->pin.data, &pinned, NULL), 0);
     assert_int_equal(client_dial(url, pinned, MEMBERS_PATIENCE_MS, &c, &err), 0);
@@ -139,7 +143,7 @@ static bool is_held_up(struct members *w, const char *url, struct token *t, cons
                                                   strstr(err.text, "too many join requests"));
     }
     client_close(c);
-    mem_free(q.request);
+    mem_free(csr);
     return held;
 }
 

@@ -14,7 +14,7 @@
 #include "raft.pb-c.h"
 
 /* By who has no token: JOIN is looked at no further. */
-static int join_without(struct members *w, char *request) {
+static int join_without(struct members *w, const char *request) {
     uint8_t secret[TOKEN_SECRET_LEN] = {1};
     Orlop__JoinRequest q = ORLOP__JOIN_REQUEST__INIT;
     q.state_version = STATE_VERSION_NEWEST;
@@ -201,14 +201,16 @@ static int renew_same_key(struct members *w, struct who *p) {
     struct client *c = members_dial(p);
     const Orlop__RenewAnswer *m = NULL;
     struct err err;
-    assert_int_equal(cert_create_csr(p->key, &q.request, &err), 0);
+    char *csr = NULL;
+    assert_int_equal(cert_create_csr(p->key, &csr, &err), 0);
+    q.request = csr;
     q.keeps_key = true;
     int r = members_ask(w, c, ORLOP__METHOD__RENEW, &q.base, &orlop__renew_answer__descriptor, &m,
                         &err);
     client_close(c);
-    mem_free(q.request);
-    if (r == 0) p->cert = m->cert;
-    if (r == 0) p->cas = m->cas;
+    mem_free(csr);
+    if (r == 0) p->cert = str_writable(m->cert);
+    if (r == 0) p->cas = str_writable(m->cas);
     return r;
 }
 
@@ -451,7 +453,7 @@ static void begin_again(struct members *w, const struct buf *backup) {
 static void test_who_has_the_backup_is_nobody_after_a_restore(void **state) {
     struct members *w = *state;
     struct buf backup;
-    char *first = w->cluster->members[0]->node;
+    const char *first = w->cluster->members[0]->node;
     w->keeps_key = true;
     struct who ada = members_join(w, "admin", "ada");
     struct who forged = forge(&ada, members_look_inside(w)->cas[0]);

@@ -15,7 +15,7 @@ constexpr uint32_t SHARED_ADDRESS = 0xc0000207; /* 192.0.2.7 */
 static const Orlop__NodeInfo *inspect(struct members *w, const char *node) {
     Orlop__NodeInspectRequest q = ORLOP__NODE_INSPECT_REQUEST__INIT;
     const Orlop__NodeInfo *m;
-    q.node = (char *) (uintptr_t) node;
+    q.node = node;
     members_must(w, ORLOP__METHOD__NODE_INSPECT, &q.base, &orlop__node_info__descriptor, &m);
     return m;
 }
@@ -85,7 +85,7 @@ static void test_taken_node_has_no_key_or_hostname_of_another(void **state) {
 }
 
 /* What the other node is told to doubt, once the plain one says that it has ADDRESS. */
-static uint32_t doubted(struct members *w, char *address) {
+static uint32_t doubted(struct members *w, const char *address) {
     assert_true(again(w, &two.taken, &two.who, &(struct fake_node){.other_address = address}));
     assert_true(again(w, &two.own, NULL, &(struct fake_node){0}));
     return two.own.unproven;
@@ -113,7 +113,7 @@ static Orlop__Service with_socket(Orlop__Service__DockerApi right) {
     return s;
 }
 
-static int ask_for(struct members *w, struct client *c, char *task, uint32_t method) {
+static int ask_for(struct members *w, struct client *c, const char *task, uint32_t method) {
     Orlop__ForTask q = ORLOP__FOR_TASK__INIT;
     const void *answer;
     struct err err;
@@ -124,7 +124,7 @@ static int ask_for(struct members *w, struct client *c, char *task, uint32_t met
 }
 
 /* What TASK follows is ended by the scheduler when it has: here, with its node. */
-static int follow_to_its_end(struct members *w, char *task) {
+static int follow_to_its_end(struct members *w, const char *task) {
     static const struct bus_stream_ops ops = {.data = on_followed, .closed = on_followed_closed};
     static uint8_t follow[] = {2 << 3, 1}; /* EventsRequest */
     static int heard;
@@ -157,9 +157,10 @@ static void test_taken_node_has_the_sockets_of_its_own_containers(void **state) 
                                      ORLOP__METHOD__FOR_TASK,  ORLOP__METHOD__RENEW};
     struct members *w = *state;
     const Orlop__Service reads = with_socket(ORLOP__SERVICE__DOCKER_API__READ);
-    char *looks = run_on(w, "looks", two.taken.name, reads),
-         *without = run_on(w, "without", two.taken.name, (Orlop__Service) ORLOP__SERVICE__INIT),
-         *elsewhere = run_on(w, "elsewhere", two.own.name, reads);
+    const char *looks = run_on(w, "looks", two.taken.name, reads),
+               *without =
+                   run_on(w, "without", two.taken.name, (Orlop__Service) ORLOP__SERVICE__INIT),
+               *elsewhere = run_on(w, "elsewhere", two.own.name, reads);
     struct client *c = members_dial(&two.who);
     assert_int_equal(ask_for(w, c, looks, ORLOP__METHOD__TASK_LIST), 0);
     for (size_t i = 0; i < array_len(never); i++)
@@ -177,7 +178,7 @@ static void test_taken_node_draws_nothing_that_may_do_everything(void **state) {
     const Orlop__Service all = with_socket(ORLOP__SERVICE__DOCKER_API__ALL);
     const Orlop__TaskListAnswer *m = run_as(w, w->root, "portainer", NULL, all, 4);
     for (size_t i = 0; i < m->n_tasks; i++) assert_string_equal(m->tasks[i]->node, two.own.name);
-    char *named = run_on(w, "named", two.taken.name, all); /* somebody has decided so */
+    const char *named = run_on(w, "named", two.taken.name, all); /* somebody has decided so */
     struct client *c = members_dial(&two.who);
     assert_int_equal(ask_for(w, c, named, ORLOP__METHOD__TOKEN_LIST), 0);
     client_close(c);
@@ -201,7 +202,7 @@ static void test_a_demoted_machine_is_no_administrator_by_a_socket(void **state)
     assert_int_equal(members_ask(w, c, ORLOP__METHOD__MEMBER_HELLO, &hello.base,
                                  &orlop__empty__descriptor, &answer, &err),
                      0);
-    char *task = run_on(w, "portainer", NULL, with_socket(ORLOP__SERVICE__DOCKER_API__ALL));
+    const char *task = run_on(w, "portainer", NULL, with_socket(ORLOP__SERVICE__DOCKER_API__ALL));
     assert_int_equal(ask_for(w, c, task, ORLOP__METHOD__TOKEN_LIST), 0);
     demote.node = was.name;
     members_must(w, ORLOP__METHOD__MEMBER_REMOVE, &demote.base, &orlop__empty__descriptor, &answer);
@@ -331,7 +332,7 @@ static bool says_it_reads_nothing(struct bus_stream *s, uint32_t method) {
 }
 
 /* A request that is relayed, of one of TENANT or else of root: the node has a window of what follows, the scheduler LEN more. */
-static void leave_unread(struct members *w, char *tenant, size_t len, int *code) {
+static void leave_unread(struct members *w, const char *tenant, size_t len, int *code) {
     static const struct bus_stream_ops ops = {.closed = on_followed_closed};
     Orlop__RegistryLogin login = ORLOP__REGISTRY_LOGIN__INIT;
     Orlop__ForTenant q = ORLOP__FOR_TENANT__INIT;

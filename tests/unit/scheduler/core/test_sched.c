@@ -173,7 +173,8 @@ static void test_a_tenant_has_its_share_of_requests(void **state) {
 
 /* What is searched for, what is kept while it waits, and what has to be decoded. */
 static void test_a_tenants_requests_are_small(void **state) {
-    static char *names[API_TENANT_NAMES_MAX + 1], text[API_TENANT_BYTES + 1];
+    static const char *names[API_TENANT_NAMES_MAX + 1];
+    static char text[API_TENANT_BYTES + 1];
     struct rig *r = *state;
     struct arena a;
     struct err err;
@@ -187,7 +188,8 @@ static void test_a_tenants_requests_are_small(void **state) {
     assert_null(ask_for_tenant(r, true, ORLOP__METHOD__TASK_LIST, &q.base,
                                &orlop__empty__descriptor, &a, &err));
     assert_string_equal(err.text, "a request can contain at most 1000 names");
-    memset(names[0] = text, 'x', API_TENANT_BYTES);
+    names[0] = text;
+    memset(text, 'x', API_TENANT_BYTES);
     q.n_services = 1;
     assert_null(ask_for_tenant(r, true, ORLOP__METHOD__TASK_LIST, &q.base,
                                &orlop__empty__descriptor, &a, &err));
@@ -206,7 +208,8 @@ static int by_tenant(struct rig *r, uint32_t method, const ProtobufCMessage *m, 
 /* Each of them is compared with the name of each service. */
 static void test_a_tenant_names_few_services(void **state) {
     enum { MANY = API_TENANT_NAMES_MAX + 1 };
-    static char *names[MANY], too_long[CHECK_NAME_MAX + 2];
+    static const char *names[MANY];
+    static char too_long[CHECK_NAME_MAX + 2];
     static Orlop__ScaleTo to = ORLOP__SCALE_TO__INIT, *tos[MANY];
     struct rig *r = *state;
     struct err err;
@@ -325,7 +328,7 @@ static void test_a_tenant_runs_what_it_was_given(void **state) {
     arena_fini(&a);
 }
 
-static uint64_t apply_with_login(struct rig *r, char *token, char *command) {
+static uint64_t apply_with_login(struct rig *r, const char *token, const char *command) {
     struct err err = {0};
     struct arena a;
     arena_init(&a, 1 << 20);
@@ -399,7 +402,7 @@ static uint64_t write_idx(struct rig *r, uint32_t method, const ProtobufCMessage
     return idx;
 }
 
-static uint64_t create_config(struct rig *r, char *name, int code) {
+static uint64_t create_config(struct rig *r, const char *name, int code) {
     Orlop__ContentCreateRequest q = ORLOP__CONTENT_CREATE_REQUEST__INIT;
     Orlop__StoredContent c = ORLOP__STORED_CONTENT__INIT;
     Orlop__RequestId id = rig_request_id(r);
@@ -412,7 +415,7 @@ static uint64_t create_config(struct rig *r, char *name, int code) {
 
 static void refuse_all(struct rig *r) {
     Orlop__RequestId id = rig_request_id(r);
-    char *names[] = {"nobody"};
+    const char *names[] = {"nobody"};
     Orlop__Network net = ORLOP__NETWORK__INIT;
     Orlop__AppRemoveRequest remove = ORLOP__APP_REMOVE_REQUEST__INIT;
     Orlop__AppScaleRequest scale = ORLOP__APP_SCALE_REQUEST__INIT;
@@ -549,7 +552,7 @@ static void why_of_end(struct rig *r, const char *app, Orlop__RestartPolicy *pol
     manifest_text_init(&m);
     arena_init(&a, 4 << 20);
     char s[] = "service", web[] = "web";
-    char *words[] = {s, web};
+    const char *words[] = {s, web};
     manifest_text_add(&m, words, 2);
     Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
     Orlop__RequestId id = rig_request_id(r);

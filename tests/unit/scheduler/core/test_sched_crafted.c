@@ -54,7 +54,8 @@ static void test_a_cut_character_spoils_neither_answer_nor_plan(void **state) {
     Orlop__Service web = ORLOP__SERVICE__INIT;
     Orlop__Placement how = ORLOP__PLACEMENT__INIT;
     Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
-    char text[256] = "node.id==", *list[] = {text};
+    char text[256] = "node.id==";
+    const char *list[] = {text};
     struct arena a;
     for (size_t i = strlen(text); i + 3 < sizeof text; i += 2) memcpy(text + i, "\xc3\xa9", 3);
     rig_dial_agent(r);
@@ -181,7 +182,7 @@ static bool figures_are_answered(struct rig *) {
     return n_given + n_refused == GATHERINGS_MAX / 2;
 }
 
-static void check_places_for_figures(struct rig *r, char *task) {
+static void check_places_for_figures(struct rig *r, const char *task) {
     static const struct bus_stream_ops ops = {.end = leave_open, .closed = count_refusal};
     Orlop__ForTask wrapped = ORLOP__FOR_TASK__INIT;
     struct bus_stream *s;
@@ -288,7 +289,7 @@ static void test_a_container_leaves_room_for_unread_logs(void **state) {
 }
 
 /* APP, with the one service NAME. */
-static void up_named(struct rig *r, char *app_name, char *name, char *container) {
+static void up_named(struct rig *r, const char *app_name, const char *name, const char *container) {
     Orlop__Service service = ORLOP__SERVICE__INIT, *list = &service;
     Orlop__App app = ORLOP__APP__INIT;
     Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
@@ -330,7 +331,7 @@ static void test_a_followed_service_never_becomes_another_apps_container(void **
     static const struct bus_stream_ops ops = {.closed = note_over};
     struct rig *r = *state;
     Orlop__LogsRequest q = ORLOP__LOGS_REQUEST__INIT;
-    char *db = "db";
+    const char *db = "db";
     struct bus_stream *s;
     rig_dial_agent(r);
     up_named(r, "other", "one", db);

@@ -140,7 +140,7 @@ static void test_one_reader_of_logs_too_many_is_refused(void **state) {
 
 /* --- of tenants ------------------------------------------------------------------------------ */
 
-static void for_tenant(Orlop__ForTenant *q, char *tenant, uint32_t method,
+static void for_tenant(Orlop__ForTenant *q, const char *tenant, uint32_t method,
                        const ProtobufCMessage *m) {
     orlop__for_tenant__init(q);
     q->tenant = tenant;
@@ -150,7 +150,7 @@ static void for_tenant(Orlop__ForTenant *q, char *tenant, uint32_t method,
 }
 
 /* OWN: one of its people does. */
-static void follow_tenant(struct rig *r, char *tenant, bool own) {
+static void follow_tenant(struct rig *r, const char *tenant, bool own) {
     Orlop__LogsRequest l = ORLOP__LOGS_REQUEST__INIT;
     Orlop__ForTenant q;
     struct bus_stream *s = NULL;
@@ -164,7 +164,7 @@ static void follow_tenant(struct rig *r, char *tenant, bool own) {
 }
 
 /* By a registry, before it may run it. */
-static void give_image(struct rig *r, char *tenant, struct arena *a) {
+static void give_image(struct rig *r, const char *tenant, struct arena *a) {
     Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
     Orlop__ForTenant q;
     struct err err;
@@ -179,7 +179,7 @@ static void give_image(struct rig *r, char *tenant, struct arena *a) {
 }
 
 /* With an app "shop" of one service. */
-static void make_tenant(struct rig *r, char *name, uint32_t replicas) {
+static void make_tenant(struct rig *r, const char *name, uint32_t replicas) {
     struct arena a;
     struct err err = {0};
     struct manifest_text m;
@@ -187,7 +187,8 @@ static void make_tenant(struct rig *r, char *name, uint32_t replicas) {
     Orlop__TenantSetRequest set = ORLOP__TENANT_SET_REQUEST__INIT;
     Orlop__AppApplyRequest up = ORLOP__APP_APPLY_REQUEST__INIT;
     Orlop__ForTenant q;
-    char service[] = "service", web[] = "web", *words[] = {service, web};
+    char service[] = "service", web[] = "web";
+    const char *words[] = {service, web};
     arena_init(&a, 1 << 20);
     Orlop__RequestId id = rig_request_id(r);
     set.request = &id;
@@ -218,7 +219,7 @@ static void test_readers_of_tenants_leave_room(void **state) {
     struct rig *r = *state;
     struct err err;
     uint64_t revision = 0;
-    char *const names[] = {"a", "b", "c", "d", "e", "f", "g"};
+    const char *const names[] = {"a", "b", "c", "d", "e", "f", "g"};
     enum { EACH = API_LOGS_MAX / 8 };
     r->image = "sha256:0000000000000000000000000000000000000000000000000000000000000001";
     rig_dial_agent(r);

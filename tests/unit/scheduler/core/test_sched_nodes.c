@@ -222,7 +222,7 @@ static void apply_crowd(struct rig *r) {
     char network[] = "network", key[] = "default", subnet[] = "subnet=10.85.0.0/18";
     char service[] = "service", name[] = "many", replicas[] = "replicas=10000",
          net[] = "net=default";
-    char *n[] = {network, key, subnet}, *s[] = {service, name, replicas, net};
+    const char *n[] = {network, key, subnet}, *s[] = {service, name, replicas, net};
     manifest_text_init(&m);
     manifest_text_add(&m, n, array_len(n));
     manifest_text_add(&m, s, array_len(s));

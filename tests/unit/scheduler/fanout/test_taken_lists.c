@@ -211,7 +211,7 @@ static void test_taken_node_has_no_volume_of_another_pruned(void **state) {
 }
 
 static bool says_escape(struct bus_stream *s, uint32_t method) {
-    static char *names[] = {"a\033[2Jb"};
+    static const char *names[] = {"a\033[2Jb"};
     Orlop__ImageRemoveAnswer m = ORLOP__IMAGE_REMOVE_ANSWER__INIT;
     m.untagged = m.deleted = names;
     m.n_untagged = m.n_deleted = method == ORLOP__METHOD__IMAGE_REMOVE;
@@ -442,7 +442,7 @@ static void test_a_viewer_takes_no_place_of_a_tenant(void **state) {
     members_forget(&eve, false);
 }
 
-static char *_Atomic said_task;
+static const char *_Atomic said_task;
 
 static bool says_usage_of_its_own(struct bus_stream *s, uint32_t method) {
     Orlop__TaskUsage usage = ORLOP__TASK_USAGE__INIT, *all[] = {&usage};
@@ -458,8 +458,8 @@ static void test_taken_node_adds_no_row_that_nobody_asked_for(void **state) {
     struct members *w = *state;
     Orlop__TaskUsageRequest q = ORLOP__TASK_USAGE_REQUEST__INIT;
     const Orlop__TaskUsageAnswer *m;
-    char *tasks[] = {"1.2.3",
-                     run_on(w, "its", two.taken.name, (Orlop__Service) ORLOP__SERVICE__INIT)};
+    const char *tasks[] = {"1.2.3",
+                           run_on(w, "its", two.taken.name, (Orlop__Service) ORLOP__SERVICE__INIT)};
     said_task = tasks[1];
     two.own.says = says_nothing_is_there;
     two.taken.says = says_usage_of_its_own;
@@ -547,12 +547,16 @@ static void test_what_no_node_was_asked_is_not_answered(void **state) {
     assert_string_equal(err.text, "the request cannot be sent to the node");
 }
 
-static bool many_names(struct bus_stream *s, uint32_t method, char *digest) {
+static bool many_names(struct bus_stream *s, uint32_t method, const char *digest) {
     enum { N = 40000 };
-    static thread_local char texts[N][8], *names[N];
+    static thread_local char texts[N][8];
+    static thread_local const char *names[N];
     Orlop__ImageInfo one = ORLOP__IMAGE_INFO__INIT, *all[] = {&one};
     Orlop__ImageListAnswer m = ORLOP__IMAGE_LIST_ANSWER__INIT;
-    for (int i = 0; i < N; i++) snprintf(names[i] = texts[i], sizeof *texts, "%d", i);
+    for (int i = 0; i < N; i++) {
+        names[i] = texts[i];
+        snprintf(texts[i], sizeof *texts, "%d", i);
+    }
     one.digest = digest;
     one.names = names;
     one.n_names = N;
@@ -598,7 +602,7 @@ static bool labelled_image(struct bus_stream *s, char *digest, size_t bytes) {
     Orlop__ImageListAnswer m = ORLOP__IMAGE_LIST_ANSWER__INIT;
     auto_free char *label = mem_printf("a=%*s", (int) bytes, "");
     one.digest = digest;
-    one.labels = &label;
+    one.labels = (const char *[]){label};
     one.n_labels = 1;
     m.images = all;
     m.n_images = 1;
@@ -627,8 +631,8 @@ static void test_labels_of_images_burst_no_list(void **state) {
 }
 
 static bool says_any_word(struct bus_stream *s, uint32_t method) {
-    static char *words[] = {"--all", "a b", "", "*", "ada@-f", "_a.b-c", "ada@data"},
-                *names[] = {"--force", "web:1", "a b:1", "", "localhost:5000/a/b:c"};
+    static const char *words[] = {"--all", "a b", "", "*", "ada@-f", "_a.b-c", "ada@data"},
+                      *names[] = {"--force", "web:1", "a b:1", "", "localhost:5000/a/b:c"};
     Orlop__VolumeInfo v[array_len(words)], *volumes[array_len(words)];
     Orlop__ImageInfo m[array_len(words)], *images[array_len(words)];
     Orlop__VolumeListAnswer of_volumes = ORLOP__VOLUME_LIST_ANSWER__INIT;

@@ -39,7 +39,7 @@ Orlop__RequestId request(void) {
     return id;
 }
 
-void make_large(struct large *l, char *name, uint32_t replicas, size_t configs) {
+void make_large(struct large *l, const char *name, uint32_t replicas, size_t configs) {
     static char text[2][4] = {"one", "two"};
     static uint8_t data[CHECK_CONTENT_BYTES];
     memset(l, 0, sizeof *l); /* a literal would be made on the stack first */
@@ -67,7 +67,7 @@ void make_large(struct large *l, char *name, uint32_t replicas, size_t configs) 
     l->app.n_configs = l->web.n_configs = configs;
 }
 
-void add_links(struct large *l, size_t networks, char *target) {
+void add_links(struct large *l, size_t networks, const char *target) {
     for (size_t i = 0; i < LINKS; i++) {
         l->links[i] = (Orlop__KeyValue) ORLOP__KEY_VALUE__INIT;
         l->links[i].key = l->links[i].value = target;
@@ -104,7 +104,7 @@ void take_in(struct large *l) {
     assert_int_equal(apply_one(ORLOP__ENTRY__WHAT_APP_APPLY, &r).code, 0);
 }
 
-void make_tenant(char *name) {
+void make_tenant(const char *name) {
     Orlop__Tenant t = ORLOP__TENANT__INIT;
     Orlop__TenantSetRequest r = ORLOP__TENANT_SET_REQUEST__INIT;
     Orlop__RequestId id = request();

@@ -33,10 +33,10 @@ int teardown(void **unused);
 /* What becomes of it; the scheduler goes on in any case. */
 struct err apply_one(Orlop__Entry__WhatCase what, void *body);
 Orlop__RequestId request(void);
-void make_large(struct large *l, char *name, uint32_t replicas, size_t configs);
-void add_links(struct large *l, size_t networks, char *target);
+void make_large(struct large *l, const char *name, uint32_t replicas, size_t configs);
+void add_links(struct large *l, size_t networks, const char *target);
 int admit(const struct large *l, struct err *why);
 void take_in(struct large *l);
-void make_tenant(char *name);
+void make_tenant(const char *name);
 
 #endif

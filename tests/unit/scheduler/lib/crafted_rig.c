@@ -18,7 +18,7 @@ struct err ask(struct fixture *f, Orlop__Entry__WhatCase what, void *request) {
     return apply_admits(&f->state, what, request, &why) < 0 ? why : tenancy_apply_one(f, &e);
 }
 
-void fail_update(struct fixture *f, struct shop *s, char *why) {
+void fail_update(struct fixture *f, struct shop *s, const char *why) {
     Orlop__EntryUpdateStep step = ORLOP__ENTRY_UPDATE_STEP__INIT;
     assert_string_equal(tenancy_up(f, s).text, "");
     step.app = "acme@shop";

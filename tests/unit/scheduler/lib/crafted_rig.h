@@ -16,7 +16,7 @@ int setup(void **state);
 /* As the API does it. */
 struct err ask(struct fixture *f, Orlop__Entry__WhatCase what, void *request);
 /* The update of acme's web to what S says has failed, and is paused. */
-void fail_update(struct fixture *f, struct shop *s, char *why);
+void fail_update(struct fixture *f, struct shop *s, const char *why);
 void publish_8080(struct shop *s, bool host);
 
 #endif

@@ -13,18 +13,18 @@ constexpr uint32_t STRANGER = 0xc6336405; /* 198.51.100.5: each says that it is 
 
 /* Static: their threads go on when a check has failed. */
 struct fake_node {
-    char *name;
-    char *_Atomic digest; /* of each image that it is asked for; NULL: it has none */
-    bool mute;            /* it answers no request, and says that it lives */
+    const char *name;
+    const char *_Atomic digest; /* of each image that it is asked for; NULL: it has none */
+    bool mute;                  /* it answers no request, and says that it lives */
     /* What it answers to METHOD in the place of that; true: it has. */
     bool (*_Atomic says)(struct bus_stream *s, uint32_t method);
     char url[160];
-    struct identity *id;            /* NULL: on the scheduler's machine */
-    uint32_t address;               /* that it says to have */
-    char *hostname, *other_address; /* NULL: none */
-    uint8_t key;                    /* the first byte of that for WireGuard; 0: it has none */
-    atomic_int refused;             /* errno with which its session has ended */
-    atomic_uint unproven;           /* the last address of a peer that it was told to doubt */
+    struct identity *id;                  /* NULL: on the scheduler's machine */
+    uint32_t address;                     /* that it says to have */
+    const char *hostname, *other_address; /* NULL: none */
+    uint8_t key;                          /* the first byte of that for WireGuard; 0: it has none */
+    atomic_int refused;                   /* errno with which its session has ended */
+    atomic_uint unproven;                 /* the last address of a peer that it was told to doubt */
     uv_thread_t thread;
     uv_loop_t loop;
     uv_async_t stop;

@@ -22,22 +22,24 @@ int use(struct members *w, const struct who *p, uint32_t method) {
     return r;
 }
 
-int renew(struct members *w, const struct who *p, char *name, struct who *ret) {
+int renew(struct members *w, const struct who *p, const char *name, struct who *ret) {
     Orlop__RenewRequest q = ORLOP__RENEW_REQUEST__INIT;
     struct client *c = members_dial(p);
     const Orlop__RenewAnswer *m = NULL;
     struct err err;
     assert_int_equal(cert_new_key(&ret->key, &err), 0);
-    assert_int_equal(cert_create_csr(ret->key, &q.request, &err), 0);
+    char *csr = NULL;
+    assert_int_equal(cert_create_csr(ret->key, &csr, &err), 0);
+    q.request = csr;
     if (name) q.name = name;
     int r = members_ask(w, c, ORLOP__METHOD__RENEW, &q.base, &orlop__renew_answer__descriptor, &m,
                         &err);
     client_close(c);
-    mem_free(q.request);
+    mem_free(csr);
     ret->name = p->name;
     if (r == 0) {
-        ret->cert = m->cert;
-        ret->cas = m->cas;
+        ret->cert = str_writable(m->cert);
+        ret->cas = str_writable(m->cas);
     } else {
         cert_wipe_and_free_key(ret->key);
         ret->key = NULL;

@@ -16,7 +16,7 @@
 /* What each role may but strangers may not: an administrator the tokens, the others the nodes. */
 int use(struct members *w, const struct who *p, uint32_t method);
 /* P asks for its next certificate, or, with NAME, for somebody else's. */
-int renew(struct members *w, const struct who *p, char *name, struct who *ret);
+int renew(struct members *w, const struct who *p, const char *name, struct who *ret);
 bool keeps_key(struct members *w, const char *name);
 void read_key(const struct members *w, uint8_t ret[static SEAL_KEY_LEN]);
 void first_answer(void *ctx, struct bus_stream *stream, const struct err *err);

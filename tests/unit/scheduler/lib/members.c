@@ -30,7 +30,6 @@
 
 enum { BACKUP_HEAD = 16 };
 
-static char address[] = "127.0.0.1:7671";
 const char members_url[] = "tls://127.0.0.1:7671";
 
 /* --- requests -------------------------------------------------------------------------------- */
@@ -69,7 +68,6 @@ struct client *members_dial(const struct who *p) {
 }
 
 /* There is one, for those of role "tenant". */
-static char tenant[] = "acme", admin[] = "admin", viewer[] = "viewer";
 
 static void make_tenant(struct members *w) {
     Orlop__TenantSetRequest q = ORLOP__TENANT_SET_REQUEST__INIT;
@@ -77,7 +75,7 @@ static void make_tenant(struct members *w) {
     Orlop__RequestId id;
     const void *answer;
     client_request_id(w->root, &id);
-    t.name = tenant;
+    t.name = "acme";
     q.request = &id;
     q.wanted = &t;
     q.create = true;
@@ -85,7 +83,8 @@ static void make_tenant(struct members *w) {
 }
 
 /* Whose it is says who asks, not the request. */
-static void make_token(struct members *w, const Orlop__TokenCreateRequest *q, char *of_tenant) {
+static void make_token(struct members *w, const Orlop__TokenCreateRequest *q,
+                       const char *of_tenant) {
     Orlop__ForTenant m = ORLOP__FOR_TENANT__INIT;
     const void *answer;
     auto_free uint8_t *body = pb_pack(&q->base, &m.body.len);
@@ -96,7 +95,7 @@ static void make_token(struct members *w, const Orlop__TokenCreateRequest *q, ch
                  of_tenant ? &m.base : &q->base, &orlop__write_answer__descriptor, &answer);
 }
 
-struct token members_token(struct members *w, char *role) {
+struct token members_token(struct members *w, const char *role) {
     struct token t;
     struct err err = {0};
     uint8_t hash[TOKEN_HASH_LEN];
@@ -108,20 +107,22 @@ struct token members_token(struct members *w, char *role) {
     if (of_tenant) make_tenant(w);
     client_request_id(w->root, &id);
     q.request = &id;
-    q.role = !of_tenant ? role : str_eq(role, "tenant") ? admin : viewer;
+    q.role = !of_tenant ? role : str_eq(role, "tenant") ? "admin" : "viewer";
     q.hash = (ProtobufCBinaryData){sizeof hash, hash};
     q.ttl_ms = 3600000;
-    make_token(w, &q, of_tenant ? tenant : NULL);
+    make_token(w, &q, of_tenant ? "acme" : NULL);
     return t;
 }
 
-int members_try_join(struct members *w, struct token *t, const char *key, char *name,
+int members_try_join(struct members *w, struct token *t, const char *key, const char *name,
                      const Orlop__JoinAnswer **ret, struct err *err) {
     struct identity *pinned;
     struct client *c;
     Orlop__JoinRequest j = ORLOP__JOIN_REQUEST__INIT;
+    char *csr = NULL;
+    assert_int_equal(cert_create_csr(key, &csr, err), 0);
+    j.request = csr;
     j.state_version = STATE_VERSION_NEWEST;
-    assert_int_equal(cert_create_csr(key, &j.request, err), 0);
     assert_int_equal(identity_new_pinned(w->cluster->pin.data, &pinned, err), 0);
     assert_int_equal(client_dial(members_url, pinned, MEMBERS_PATIENCE_MS, &c, err), 0);
     identity_free(pinned);
@@ -131,11 +132,11 @@ int members_try_join(struct members *w, struct token *t, const char *key, char *
     int r =
         members_ask(w, c, ORLOP__METHOD__JOIN, &j.base, &orlop__join_answer__descriptor, ret, err);
     client_close(c);
-    mem_free(j.request);
+    mem_free(csr);
     return r;
 }
 
-struct who members_join(struct members *w, char *role, char *name) {
+struct who members_join(struct members *w, const char *role, const char *name) {
     struct who me = {0};
     struct token t = members_token(w, role);
     struct err err = {0};
@@ -144,14 +145,14 @@ struct who members_join(struct members *w, char *role, char *name) {
     if (members_try_join(w, &t, me.key, name, &in, &err) < 0) fail_msg("join: %s", err.text);
     ensure(in);
     me.name = in->name;
-    me.cert = in->cert;
-    me.cas = in->cas;
+    me.cert = str_writable(in->cert);
+    me.cas = str_writable(in->cas);
     return me;
 }
 
 void members_forget(struct who *p, bool forged) {
     cert_wipe_and_free_key(p->key);
-    if (forged) mem_free(p->cert);
+    if (forged) mem_free(str_writable(p->cert));
 }
 
 static int take_part(void *ctx, const uint8_t *data, size_t len) {
@@ -230,7 +231,7 @@ int members_setup(void **state) {
     assert_int_equal(cli_paths(&w.cli), 0);
     assert_int_equal(client_try_open(&w.cli, MEMBERS_PATIENCE_MS, &w.root, &err), 0);
     client_set_retry_ms(w.root, MEMBERS_PATIENCE_MS);
-    init.address = address;
+    init.address = "127.0.0.1:7671";
     members_must(&w, ORLOP__METHOD__CLUSTER_INIT, &init.base, &orlop__cluster__descriptor,
                  &w.cluster);
     *state = &w;

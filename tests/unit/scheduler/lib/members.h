@@ -29,7 +29,8 @@ struct members {
 
 /* Somebody with a certificate. */
 struct who {
-    char *name, *cert, *cas, *key;
+    const char *name;
+    char *cert, *cas, *key;
 };
 
 extern const char members_url[]; /* of the scheduler, for those who have joined */
@@ -46,10 +47,10 @@ int members_ask(struct members *w, struct client *c, uint32_t method, const Prot
 void members_must(struct members *w, uint32_t method, const ProtobufCMessage *q,
                   const ProtobufCMessageDescriptor *d, void *ret);
 /* ROLE: as `token create` has it; "tenant", "tenant-viewer": of tenant acme, once. */
-struct who members_join(struct members *w, char *role, char *name);
+struct who members_join(struct members *w, const char *role, const char *name);
 /* Its two steps. The CA that is pinned is the newest, whatever T says. */
-struct token members_token(struct members *w, char *role);
-int members_try_join(struct members *w, struct token *t, const char *key, char *name,
+struct token members_token(struct members *w, const char *role);
+int members_try_join(struct members *w, struct token *t, const char *key, const char *name,
                      const Orlop__JoinAnswer **ret, struct err *err);
 struct identity *members_identity(const struct who *p);
 struct client *members_dial(const struct who *p);

@@ -37,7 +37,7 @@ struct rig {
     uint64_t requests;
 
     /* The agent. */
-    char *node; /* its name: n1 */
+    const char *node; /* its name: n1 */
     struct bus_conn *agent;
     struct bus_stream *session;
     uint8_t store[16];

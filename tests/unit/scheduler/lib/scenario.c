@@ -110,7 +110,7 @@ static void observe(void *ctx, const struct change *c) {
     buf_putc(sc->out, '\n');
 }
 
-static size_t split(char *line, char **words) {
+static size_t split(char *line, const char **words) {
     size_t n = 0;
     char *save;
     for (char *w = strtok_r(line, " ", &save); w; w = strtok_r(NULL, " ", &save)) {
@@ -130,10 +130,10 @@ static Orlop__App *app_named(struct scenario *sc, const char *full) {
     return app;
 }
 
-static void do_apply(struct scenario *sc, char **w, size_t n) {
+static void do_apply(struct scenario *sc, const char **w, size_t n) {
     Orlop__AppApplyRequest r = ORLOP__APP_APPLY_REQUEST__INIT;
     Orlop__RequestId id;
-    char *force[WORDS_MAX], *only[WORDS_MAX];
+    const char *force[WORDS_MAX], *only[WORDS_MAX];
     scenario__request_id(sc, &id);
     r.request = &id;
     r.app = app_named(sc, w[1]);
@@ -164,7 +164,7 @@ static void do_apply(struct scenario *sc, char **w, size_t n) {
 }
 
 /* run APP SERVICE [rm]: the services collected so far, of which that one is the one-off. */
-static void do_run(struct scenario *sc, char **w, size_t n) {
+static void do_run(struct scenario *sc, const char **w, size_t n) {
     Orlop__AppRunRequest r = ORLOP__APP_RUN_REQUEST__INIT;
     Orlop__RequestId id;
     Orlop__OneOff of = ORLOP__ONE_OFF__INIT;
@@ -191,7 +191,7 @@ static void do_run(struct scenario *sc, char **w, size_t n) {
     manifest_text_init(&sc->manifest);
 }
 
-static void do_scale(struct scenario *sc, char **w, size_t n) {
+static void do_scale(struct scenario *sc, const char **w, size_t n) {
     Orlop__AppScaleRequest r = ORLOP__APP_SCALE_REQUEST__INIT;
     Orlop__RequestId id;
     Orlop__ScaleTo to[WORDS_MAX], *list[WORDS_MAX];
@@ -212,7 +212,7 @@ static void do_scale(struct scenario *sc, char **w, size_t n) {
     scenario__apply_one(sc, ORLOP__ENTRY__WHAT_APP_SCALE, &r);
 }
 
-static void do_restart(struct scenario *sc, char **w, size_t n) {
+static void do_restart(struct scenario *sc, const char **w, size_t n) {
     Orlop__AppRestartRequest r = ORLOP__APP_RESTART_REQUEST__INIT;
     Orlop__RequestId id;
     scenario__request_id(sc, &id);
@@ -234,10 +234,10 @@ static Orlop__LifeVerb verb_of(const char *word) {
 }
 
 /* VERB APP [NAME...] [timeout=MS] [signal=N] [to=NAME] */
-static void do_life(struct scenario *sc, char **w, size_t n) {
+static void do_life(struct scenario *sc, const char **w, size_t n) {
     Orlop__AppLifeRequest r = ORLOP__APP_LIFE_REQUEST__INIT;
     Orlop__RequestId id;
-    char *names[WORDS_MAX];
+    const char *names[WORDS_MAX];
     uint32_t v = 0;
     scenario__request_id(sc, &id);
     r.request = &id;
@@ -263,7 +263,7 @@ static void do_life(struct scenario *sc, char **w, size_t n) {
     scenario__apply_one(sc, ORLOP__ENTRY__WHAT_APP_LIFE, &r);
 }
 
-static void do_remove(struct scenario *sc, char **w, size_t n) {
+static void do_remove(struct scenario *sc, const char **w, size_t n) {
     Orlop__AppRemoveRequest r = ORLOP__APP_REMOVE_REQUEST__INIT;
     Orlop__RequestId id;
     scenario__request_id(sc, &id);
@@ -275,7 +275,7 @@ static void do_remove(struct scenario *sc, char **w, size_t n) {
 }
 
 /* A container that has never run gets files. */
-static void do_place(struct scenario *sc, char **w) {
+static void do_place(struct scenario *sc, const char **w) {
     Orlop__EntryTaskPlace e = ORLOP__ENTRY_TASK_PLACE__INIT;
     const struct task *t = scenario__task(sc, w[1]);
     ensure(t);
@@ -371,7 +371,7 @@ static bool do_obey(struct scenario *sc) {
                                                          : "running healthy");
     }
     for (size_t i = 0; i < n; i++) {
-        char *words[WORDS_MAX];
+        const char *words[WORDS_MAX];
         size_t count = split(lines[i], words);
         if (state_task(&sc->s, words[1])) scenario__say(sc, words, count);
     }
@@ -386,7 +386,8 @@ static void do_rest(struct scenario *sc) {
     sc->acks = true;
     for (size_t i = 0; map_next(&sc->s.nodes, &i, NULL, &node);) {
         const struct node *n = node;
-        char active[] = "active", *words[] = {NULL, n->name, active};
+        char active[] = "active";
+        const char *words[] = {NULL, n->name, active};
         if (!n->up) scenario__up(sc, n->name);
         if (n->mode) scenario__mode(sc, words);
     }
@@ -462,7 +463,7 @@ static void do_why(struct scenario *sc, const char *name) {
 }
 
 /* As `orlop up` and `orlop restart` follow it. */
-static void do_status(struct scenario *sc, char **w) {
+static void do_status(struct scenario *sc, const char **w) {
     struct describe d = {.s = &sc->s, .acked_idx = UINT64_MAX, .now_ms = sc->now_ms};
     arena_init(&d.arena, DESCRIBE_BUDGET_BYTES);
     const struct service *svc = state_service(&sc->s, w[1], w[2]);
@@ -476,7 +477,7 @@ static void do_status(struct scenario *sc, char **w) {
     arena_fini(&d.arena);
 }
 
-static void do_blockers(struct scenario *sc, char **w) {
+static void do_blockers(struct scenario *sc, const char **w) {
     struct describe d = {.s = &sc->s, .acked_idx = UINT64_MAX, .now_ms = sc->now_ms};
     struct blockers b = {.d = &d};
     const struct app *a = state_app(&sc->s, w[1]);
@@ -502,7 +503,7 @@ static void do_look(struct scenario *sc) {
     arena_fini(&d.arena);
 }
 
-static void do_mean(struct scenario *sc, char **w) {
+static void do_mean(struct scenario *sc, const char **w) {
     const char *app = str_eq(w[1], "-") ? "" : w[1];
     struct err why = {0};
     void *value;
@@ -521,7 +522,7 @@ static void do_time(struct scenario *sc, const char *by) {
     sc->now_ms += ms;
 }
 
-static bool command_of_nodes(struct scenario *sc, char **w, size_t n) {
+static bool command_of_nodes(struct scenario *sc, const char **w, size_t n) {
     const char *c = w[0];
     if (str_eq(c, "node"))
         scenario__node(sc, w, n, 1);
@@ -559,7 +560,7 @@ static bool command_of_nodes(struct scenario *sc, char **w, size_t n) {
     return true;
 }
 
-static void command(struct scenario *sc, char **w, size_t n) {
+static void command(struct scenario *sc, const char **w, size_t n) {
     const char *c = w[0];
     if (command_of_nodes(sc, w, n)) return;
     if (scenario__snapshot(sc, w, n) || scenario__standby(sc, w, n)) return;
@@ -654,7 +655,8 @@ void scenario__lines(struct scenario *sc, const char *input) {
     auto_free char *copy = mem_strdup(input);
     char *save;
     for (char *l = strtok_r(copy, "\n", &save); l; l = strtok_r(NULL, "\n", &save)) {
-        char *words[WORDS_MAX], line[LINE_MAX];
+        const char *words[WORDS_MAX];
+        char line[LINE_MAX];
         if (*l == '#') buf_printf(sc->out, "%s\n", l);
         if (!str_starts(l, "$ ") || !name_task(&sc->s, l, line)) continue;
         buf_printf(sc->out, "%s\n", line);

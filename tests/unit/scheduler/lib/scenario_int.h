@@ -55,12 +55,12 @@ void scenario__apply_one(struct scenario *sc, Orlop__Entry__WhatCase what, void 
 void scenario__request_id(struct scenario *sc, Orlop__RequestId *id);
 
 /* scenario_periodic.c, scenario_owned.c, scenario_who.c; false: it is none of their commands. */
-bool scenario__periodic(struct scenario *sc, char **w, size_t n);
-bool scenario__owned(struct scenario *sc, char **w, size_t n);
-bool scenario__who(struct scenario *sc, char **w, size_t n);
+bool scenario__periodic(struct scenario *sc, const char **w, size_t n);
+bool scenario__owned(struct scenario *sc, const char **w, size_t n);
+bool scenario__who(struct scenario *sc, const char **w, size_t n);
 bool scenario__save_removed(struct scenario *sc); /* false: there is nothing to save */
-bool scenario__snapshot(struct scenario *sc, char **w, size_t n); /* scenario_snapshot.c */
-bool scenario__standby(struct scenario *sc, char **w, size_t n);  /* scenario_standby.c */
+bool scenario__snapshot(struct scenario *sc, const char **w, size_t n); /* scenario_snapshot.c */
+bool scenario__standby(struct scenario *sc, const char **w, size_t n);  /* scenario_standby.c */
 
 /* scenario_sessions.c */
 void scenario__push_views(struct scenario *sc);
@@ -69,18 +69,18 @@ void scenario__close_session(struct scenario *sc, const char *node);
 void scenario__close_sessions(struct scenario *sc);
 
 /* scenario_nodes.c: W are the words of a command. */
-void scenario__sync(struct scenario *sc, char **w, size_t n);
-void scenario__node(struct scenario *sc, char **w, size_t n, uint8_t store);
-void scenario__label(struct scenario *sc, char **w);
-void scenario__volume(struct scenario *sc, char **w, size_t n);
-void scenario__data_rm(struct scenario *sc, char **w);
-void scenario__mode(struct scenario *sc, char **w);
-void scenario__rm(struct scenario *sc, char **w, size_t n);
-void scenario__placement(struct scenario *sc, char **w, size_t n);
+void scenario__sync(struct scenario *sc, const char **w, size_t n);
+void scenario__node(struct scenario *sc, const char **w, size_t n, uint8_t store);
+void scenario__label(struct scenario *sc, const char **w);
+void scenario__volume(struct scenario *sc, const char **w, size_t n);
+void scenario__data_rm(struct scenario *sc, const char **w);
+void scenario__mode(struct scenario *sc, const char **w);
+void scenario__rm(struct scenario *sc, const char **w, size_t n);
+void scenario__placement(struct scenario *sc, const char **w, size_t n);
 void scenario__rebalance(struct scenario *sc, bool dry_run);
-void scenario__view(struct scenario *sc, char **w, size_t n);
-void scenario__down(struct scenario *sc, char **w);
-void scenario__up(struct scenario *sc, char *name);
-void scenario__say(struct scenario *sc, char **w, size_t n);
+void scenario__view(struct scenario *sc, const char **w, size_t n);
+void scenario__down(struct scenario *sc, const char **w);
+void scenario__up(struct scenario *sc, const char *name);
+void scenario__say(struct scenario *sc, const char **w, size_t n);
 
 #endif

@@ -10,7 +10,7 @@
 #include "scheduler/session/view.h"
 #include "tests/lib/made.h"
 
-void scenario__sync(struct scenario *sc, char **w, size_t n) {
+void scenario__sync(struct scenario *sc, const char **w, size_t n) {
     Orlop__EntryNodeSync sync = ORLOP__ENTRY_NODE_SYNC__INIT;
     Orlop__Version acked = ORLOP__VERSION__INIT;
     Orlop__TaskStatus *list[WORDS_MAX], all[WORDS_MAX];
@@ -24,7 +24,7 @@ void scenario__sync(struct scenario *sc, char **w, size_t n) {
     scenario__apply_one(sc, ORLOP__ENTRY__WHAT_NODE_SYNC, &sync);
 }
 
-static void node_up(struct scenario *sc, char *name) {
+static void node_up(struct scenario *sc, const char *name) {
     Orlop__EntryNodeUp up = ORLOP__ENTRY_NODE_UP__INIT;
     up.node = name;
     up.acked_idx = sc->s.applied_idx;
@@ -35,7 +35,7 @@ static void node_up(struct scenario *sc, char *name) {
 }
 
 /* It is heard again, and all that it should have is there. */
-void scenario__up(struct scenario *sc, char *name) {
+void scenario__up(struct scenario *sc, const char *name) {
     static Orlop__TaskStatus *list[4096], all[4096];
     Orlop__EntryNodeSync sync = ORLOP__ENTRY_NODE_SYNC__INIT;
     if (!state_node(&sc->s, name)) return;
@@ -58,13 +58,12 @@ void scenario__up(struct scenario *sc, char *name) {
     scenario__apply(sc, both, 2);
 }
 
-void scenario__node(struct scenario *sc, char **w, size_t n, uint8_t store) {
+void scenario__node(struct scenario *sc, const char **w, size_t n, uint8_t store) {
     Orlop__EntryNodeRegister r = ORLOP__ENTRY_NODE_REGISTER__INIT;
     Orlop__Inventory inv = ORLOP__INVENTORY__INIT;
     uint8_t id[16] = {store};
     uint32_t mib = 4096;
-    char no_kvm[] = "there is no /dev/kvm";
-    inv.no_microvms = no_kvm;
+    inv.no_microvms = "there is no /dev/kvm";
     inv.rules = STATE_VERSION_NEWEST;
     inv.standby = inv.limits_disk = true;
     for (size_t i = 2; i < n; i++) {
@@ -93,7 +92,7 @@ void scenario__node(struct scenario *sc, char **w, size_t n, uint8_t store) {
 }
 
 /* found|missing|returned VOLUME NODE; give-up VOLUME */
-void scenario__volume(struct scenario *sc, char **w, size_t n) {
+void scenario__volume(struct scenario *sc, const char **w, size_t n) {
     Orlop__EntryVolume e = ORLOP__ENTRY_VOLUME__INIT;
     e.volume = w[1];
     if (n > 2) e.node = w[2];
@@ -102,7 +101,7 @@ void scenario__volume(struct scenario *sc, char **w, size_t n) {
     scenario__apply_one(sc, ORLOP__ENTRY__WHAT_VOLUME, &e);
 }
 
-void scenario__data_rm(struct scenario *sc, char **w) {
+void scenario__data_rm(struct scenario *sc, const char **w) {
     Orlop__DataRemoveRequest r = ORLOP__DATA_REMOVE_REQUEST__INIT;
     Orlop__RequestId id;
     scenario__request_id(sc, &id);
@@ -111,7 +110,7 @@ void scenario__data_rm(struct scenario *sc, char **w) {
     scenario__apply_one(sc, ORLOP__ENTRY__WHAT_DATA_REMOVE, &r);
 }
 
-void scenario__mode(struct scenario *sc, char **w) {
+void scenario__mode(struct scenario *sc, const char **w) {
     static const char *const words[] = {"active", "cordoned", "draining"};
     Orlop__NodeModeRequest r = ORLOP__NODE_MODE_REQUEST__INIT;
     Orlop__RequestId id;
@@ -123,7 +122,7 @@ void scenario__mode(struct scenario *sc, char **w) {
     scenario__apply_one(sc, ORLOP__ENTRY__WHAT_NODE_MODE, &r);
 }
 
-void scenario__placement(struct scenario *sc, char **w, size_t n) {
+void scenario__placement(struct scenario *sc, const char **w, size_t n) {
     Orlop__NodePlacementRequest r = ORLOP__NODE_PLACEMENT_REQUEST__INIT;
     Orlop__Placing p = ORLOP__PLACING__INIT;
     Orlop__RequestId id;
@@ -140,7 +139,7 @@ void scenario__placement(struct scenario *sc, char **w, size_t n) {
     scenario__apply_one(sc, ORLOP__ENTRY__WHAT_NODE_PLACEMENT, &r);
 }
 
-void scenario__rm(struct scenario *sc, char **w, size_t n) {
+void scenario__rm(struct scenario *sc, const char **w, size_t n) {
     Orlop__NodeRemoveRequest r = ORLOP__NODE_REMOVE_REQUEST__INIT;
     Orlop__RequestId id;
     scenario__request_id(sc, &id);
@@ -165,7 +164,7 @@ void scenario__rebalance(struct scenario *sc, bool dry_run) {
     arena_fini(&a);
 }
 
-void scenario__label(struct scenario *sc, char **w) {
+void scenario__label(struct scenario *sc, const char **w) {
     Orlop__NodeLabelRequest r = ORLOP__NODE_LABEL_REQUEST__INIT;
     Orlop__RequestId id;
     Orlop__KeyValue kv = ORLOP__KEY_VALUE__INIT, *set[] = {&kv};
@@ -230,7 +229,7 @@ static void assume_networks_are_known(const struct view_request *r) {
     index_fini(&change.added);
 }
 
-void scenario__view(struct scenario *sc, char **w, size_t n) {
+void scenario__view(struct scenario *sc, const char **w, size_t n) {
     struct list parts;
     struct view_sent sent = {0};
     struct view_shared shared = {0};
@@ -253,7 +252,7 @@ void scenario__view(struct scenario *sc, char **w, size_t n) {
     sc->viewed_idx = sc->s.applied_idx;
 }
 
-void scenario__down(struct scenario *sc, char **w) {
+void scenario__down(struct scenario *sc, const char **w) {
     Orlop__EntryNodeDown d = ORLOP__ENTRY_NODE_DOWN__INIT;
     d.node = w[1];
     d.reason = "no heartbeat";
@@ -293,7 +292,7 @@ static void say_word(Orlop__TaskStatus *st, const char *w) {
     st->exit_code = (int32_t) v;
 }
 
-void scenario__say(struct scenario *sc, char **w, size_t n) {
+void scenario__say(struct scenario *sc, const char **w, size_t n) {
     struct task *t = scenario__task(sc, w[1]);
     if (!t || !t->node) fprintf(stderr, "%s  nowhere: %s\n", buf_str(sc->out), w[1]);
     ensure(t && t->node);

@@ -12,7 +12,7 @@
 enum { ROUNDS_MAX = 30, SCRIPT_MAX = 1 << 16 };
 
 /* The networks collected for a manifest, by hand instead. */
-static void create_networks(struct scenario *sc, char *tenant) {
+static void create_networks(struct scenario *sc, const char *tenant) {
     for (size_t i = 0; i < sc->manifest.app.n_networks; i++) {
         Orlop__NetworkCreateRequest r = ORLOP__NETWORK_CREATE_REQUEST__INIT;
         Orlop__RequestId id;
@@ -26,18 +26,18 @@ static void create_networks(struct scenario *sc, char *tenant) {
     manifest_text_init(&sc->manifest);
 }
 
-static void remove_network(struct scenario *sc, char *name) {
+static void remove_network(struct scenario *sc, const char *name) {
     Orlop__NetworkRemoveRequest r = ORLOP__NETWORK_REMOVE_REQUEST__INIT;
     Orlop__RequestId id;
     char tenant[TENANT_NAME_MAX];
     scenario__request_id(sc, &id);
     r.request = &id;
     r.tenant = scenario__tenant(name, tenant);
-    r.name = (char *) (uintptr_t) tenant_bare(name);
+    r.name = tenant_bare(name);
     scenario__apply_one(sc, ORLOP__ENTRY__WHAT_NETWORK_REMOVE, &r);
 }
 
-static void create_secret(struct scenario *sc, char *name, char *data) {
+static void create_secret(struct scenario *sc, const char *name, const char *data) {
     Orlop__ContentCreateRequest r = ORLOP__CONTENT_CREATE_REQUEST__INIT;
     Orlop__StoredContent c = ORLOP__STORED_CONTENT__INIT;
     Orlop__RequestId id;
@@ -46,34 +46,34 @@ static void create_secret(struct scenario *sc, char *name, char *data) {
     r.request = &id;
     r.tenant = scenario__tenant(name, tenant);
     r.content = &c;
-    c.name = (char *) (uintptr_t) tenant_bare(name);
+    c.name = tenant_bare(name);
     c.data = (ProtobufCBinaryData){strlen(data), (uint8_t *) data};
     scenario__apply_one(sc, ORLOP__ENTRY__WHAT_CONTENT_CREATE, &r);
 }
 
-static void remove_secret(struct scenario *sc, char *name) {
+static void remove_secret(struct scenario *sc, const char *name) {
     Orlop__ContentRemoveRequest r = ORLOP__CONTENT_REMOVE_REQUEST__INIT;
     Orlop__RequestId id;
     char tenant[TENANT_NAME_MAX];
     scenario__request_id(sc, &id);
     r.request = &id;
     r.tenant = scenario__tenant(name, tenant);
-    r.name = (char *) (uintptr_t) tenant_bare(name);
+    r.name = tenant_bare(name);
     scenario__apply_one(sc, ORLOP__ENTRY__WHAT_CONTENT_REMOVE, &r);
 }
 
-static void remove_snapshot(struct scenario *sc, char *name) {
+static void remove_snapshot(struct scenario *sc, const char *name) {
     Orlop__SnapRemoveRequest r = ORLOP__SNAP_REMOVE_REQUEST__INIT;
     Orlop__RequestId id;
     char tenant[TENANT_NAME_MAX];
     scenario__request_id(sc, &id);
     r.request = &id;
     r.tenant = scenario__tenant(name, tenant);
-    r.name = (char *) (uintptr_t) tenant_bare(name);
+    r.name = tenant_bare(name);
     scenario__apply_one(sc, ORLOP__ENTRY__WHAT_SNAP_REMOVE, &r);
 }
 
-static void remove_tenant(struct scenario *sc, char *name) {
+static void remove_tenant(struct scenario *sc, const char *name) {
     Orlop__TenantRemoveRequest r = ORLOP__TENANT_REMOVE_REQUEST__INIT;
     Orlop__RequestId id;
     scenario__request_id(sc, &id);
@@ -151,7 +151,7 @@ static void empty(struct scenario *sc) {
     expect_nothing_held(&sc->s);
 }
 
-bool scenario__owned(struct scenario *sc, char **w, size_t n) {
+bool scenario__owned(struct scenario *sc, const char **w, size_t n) {
     if (str_eq(w[0], "create"))
         create_networks(sc, n > 1 ? w[1] : NULL);
     else if (str_eq(w[0], "delete"))

@@ -12,7 +12,7 @@
 #include "scheduler/state/release/release.h"
 #include "scheduler/state/rules.h"
 
-static void set_clock(struct scenario *sc, char **w) {
+static void set_clock(struct scenario *sc, const char **w) {
     struct tm tm = {0};
     ensure(strptime(w[1], "%Y-%m-%d", &tm) && strptime(w[2], "%H:%M:%S", &tm));
     sc->wall_ahead_ms = (int64_t) timegm(&tm) * 1000 - sc->now_ms;
@@ -35,7 +35,7 @@ static void tick(struct scenario *sc, int times) {
     plan_fini(&p);
 }
 
-static void run_by_hand(struct scenario *sc, char **w) {
+static void run_by_hand(struct scenario *sc, const char **w) {
     Orlop__JobRunRequest r = ORLOP__JOB_RUN_REQUEST__INIT;
     Orlop__RequestId id;
     scenario__request_id(sc, &id);
@@ -45,7 +45,7 @@ static void run_by_hand(struct scenario *sc, char **w) {
     scenario__apply_one(sc, ORLOP__ENTRY__WHAT_JOB_RUN, &r);
 }
 
-static void decide_canary(struct scenario *sc, char **w) {
+static void decide_canary(struct scenario *sc, const char **w) {
     Orlop__CanaryDecideRequest r = ORLOP__CANARY_DECIDE_REQUEST__INIT;
     Orlop__RequestId id;
     scenario__request_id(sc, &id);
@@ -68,7 +68,7 @@ static void history(struct scenario *sc, const struct service *job) {
     arena_fini(&d.arena);
 }
 
-static const char *option(char **w, size_t n, const char *key, const char *otherwise) {
+static const char *option(const char **w, size_t n, const char *key, const char *otherwise) {
     for (size_t i = 0; i < n; i++)
         if (str_starts(w[i], key)) return w[i] + strlen(key);
     return otherwise;
@@ -80,7 +80,7 @@ static uint64_t number(const char *text) {
     return v;
 }
 
-static void load(struct scenario *sc, const struct service *svc, char **w, size_t n) {
+static void load(struct scenario *sc, const struct service *svc, const char **w, size_t n) {
     for (uint64_t second = number(w[3]); svc && second > 0; second--) {
         sc->now_ms += 1000;
         sc->cpu_usec += number(option(w, n, "cpu=", "0")) * 1000;
@@ -143,7 +143,7 @@ static void show_releases(struct scenario *sc, const struct app *a) {
     spec_unpin(accepted);
 }
 
-bool scenario__periodic(struct scenario *sc, char **w, size_t n) {
+bool scenario__periodic(struct scenario *sc, const char **w, size_t n) {
     const char *c = w[0];
     if (str_eq(c, "clock"))
         set_clock(sc, w);

@@ -11,7 +11,7 @@
 #include "scheduler/features/snapshots/state/rollback.h"
 #include "scheduler/features/snapshots/state/selection.h"
 
-static char tree[] = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
+static const char tree[] = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
 
 /* Only removed containers have anonymous volumes. */
 static void capture(struct scenario *sc, struct choice *c, char *node,
@@ -36,11 +36,11 @@ static void capture(struct scenario *sc, struct choice *c, char *node,
     }
 }
 
-static void take(struct scenario *sc, char **w, size_t n) {
+static void take(struct scenario *sc, const char **w, size_t n) {
     Orlop__EntrySnapAdd e = ORLOP__ENTRY_SNAP_ADD__INIT;
     const struct app *a;
     const char *node;
-    char *service;
+    const char *service;
     uint32_t slot;
     struct err why = {0};
     struct choice c;
@@ -56,7 +56,7 @@ static void take(struct scenario *sc, char **w, size_t n) {
         capture(sc, &c, arena_strdup(&c.arena, node), q);
     for (size_t i = 0; !why.code && i < c.snap.n_left_out; i++)
         buf_printf(sc->out, "  not: %s\n", c.snap.left_out[i]);
-    c.snap.name = (char *) (uintptr_t) tenant_bare(w[1]);
+    c.snap.name = tenant_bare(w[1]);
     c.snap.moment_unix_ms = sc->now_ms;
     e.snap = &c.snap;
     e.manifest = c.spec->app;
@@ -92,7 +92,7 @@ bool scenario__save_removed(struct scenario *sc) {
     return false;
 }
 
-static void note_copy(struct scenario *sc, char *snapshot, char *node) {
+static void note_copy(struct scenario *sc, const char *snapshot, const char *node) {
     Orlop__EntrySnapCopy e = ORLOP__ENTRY_SNAP_COPY__INIT;
     e.name = snapshot;
     e.node = node;
@@ -113,7 +113,7 @@ static const char *fill_verb(const Orlop__SwapFill *f) {
 }
 
 /* W: a command that begins a swap. */
-static int plan(struct arena *a, const struct state *s, char **w, size_t n,
+static int plan(struct arena *a, const struct state *s, const char **w, size_t n,
                 Orlop__SwapBeginRequest *ret, struct err *why) {
     Orlop__AppCloneRequest copy = ORLOP__APP_CLONE_REQUEST__INIT;
     Orlop__ServiceMoveRequest move = ORLOP__SERVICE_MOVE_REQUEST__INIT;
@@ -126,7 +126,7 @@ static int plan(struct arena *a, const struct state *s, char **w, size_t n,
                                 : clone_plan(a, s, snaps_find(s, w[1]), &copy, ret, why);
 }
 
-static void swap_files(struct scenario *sc, char **w, size_t n) {
+static void swap_files(struct scenario *sc, const char **w, size_t n) {
     Orlop__SwapBeginRequest r = ORLOP__SWAP_BEGIN_REQUEST__INIT;
     char name[TENANT_FULL_MAX];
     struct err why = {0};
@@ -145,7 +145,7 @@ static void swap_files(struct scenario *sc, char **w, size_t n) {
     arena_fini(&a);
 }
 
-static void end(struct scenario *sc, char *app, bool undo) {
+static void end(struct scenario *sc, const char *app, bool undo) {
     Orlop__SwapBeginRequest r = ORLOP__SWAP_BEGIN_REQUEST__INIT;
     Orlop__Swap swap = ORLOP__SWAP__INIT;
     swap.app = app;
@@ -155,7 +155,7 @@ static void end(struct scenario *sc, char *app, bool undo) {
     begin(sc, &r);
 }
 
-static void step(struct scenario *sc, char **w, size_t n) {
+static void step(struct scenario *sc, const char **w, size_t n) {
     const Orlop__Swap *swap = snaps_find_app_swap(&sc->s, w[1]);
     Orlop__EntrySwapStep e = ORLOP__ENTRY_SWAP_STEP__INIT;
     if (!swap) return;
@@ -179,7 +179,7 @@ static void list_snapshots(struct scenario *sc) {
     arena_fini(&a);
 }
 
-bool scenario__snapshot(struct scenario *sc, char **w, size_t n) {
+bool scenario__snapshot(struct scenario *sc, const char **w, size_t n) {
     if (str_eq(w[0], "snapshot") || str_eq(w[0], "snapshot-memory"))
         take(sc, w, n);
     else if (str_eq(w[0], "copy"))

@@ -9,9 +9,9 @@
 #include "scheduler/state/persist/state_codec.h"
 #include "scheduler/state/rules.h"
 
-static char tree[] = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
+static const char tree[] = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
 
-static void add_scheduler(struct scenario *sc, char *node) {
+static void add_scheduler(struct scenario *sc, const char *node) {
     Orlop__Member member = ORLOP__MEMBER__INIT;
     Orlop__EntryMember e = ORLOP__ENTRY_MEMBER__INIT;
     Orlop__EntryNodeUp up = ORLOP__ENTRY_NODE_UP__INIT;
@@ -53,7 +53,7 @@ static int record_copy(struct scenario *sc, const struct standby *b, struct err 
     return 0;
 }
 
-static int fail_over(struct scenario *sc, const struct standby *b, char **w, size_t n,
+static int fail_over(struct scenario *sc, const struct standby *b, const char **w, size_t n,
                      struct err *why) {
     SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
     Orlop__SwapBeginRequest begin = ORLOP__SWAP_BEGIN_REQUEST__INIT;
@@ -113,7 +113,7 @@ static void check_state_restore(struct scenario *sc, bool on_new_cluster) {
     state_fini(&empty);
 }
 
-bool scenario__standby(struct scenario *sc, char **w, size_t n) {
+bool scenario__standby(struct scenario *sc, const char **w, size_t n) {
     struct standby b;
     struct err why = {0};
     if (str_eq(w[0], "scheduler")) {

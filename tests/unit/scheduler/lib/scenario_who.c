@@ -7,18 +7,18 @@
 #include "proto/base/str.h"
 #include "scenario_int.h"
 
-static uint32_t number_of(char **w, size_t n, const char *key) {
+static uint32_t number_of(const char **w, size_t n, const char *key) {
     uint32_t v = 0;
     for (size_t i = 2; i < n; i++)
         if (str_starts(w[i], key)) ensure(str_to_u32(w[i] + strlen(key), UINT32_MAX, &v) == 0);
     return v;
 }
 
-static void set_tenant(struct scenario *sc, char **w, size_t n) {
+static void set_tenant(struct scenario *sc, const char **w, size_t n) {
     Orlop__TenantSetRequest r = ORLOP__TENANT_SET_REQUEST__INIT;
     Orlop__Tenant t = ORLOP__TENANT__INIT;
     Orlop__RequestId id;
-    char *hosts[WORDS_MAX];
+    const char *hosts[WORDS_MAX];
     scenario__request_id(sc, &id);
     t.name = w[1];
     t.tasks = number_of(w, n, "tasks=");
@@ -38,17 +38,15 @@ static void set_tenant(struct scenario *sc, char **w, size_t n) {
     scenario__apply_one(sc, ORLOP__ENTRY__WHAT_TENANT_SET, &r);
 }
 
-static char ca_name[] = "ca";
-
 static void add_ca(struct scenario *sc) {
     Orlop__StoredCa ca = ORLOP__STORED_CA__INIT;
     Orlop__EntryCa e = ORLOP__ENTRY_CA__INIT;
-    ca.name = ca.cert = ca.key = ca_name;
+    ca.name = ca.cert = ca.key = "ca";
     e.add = &ca;
     scenario__apply_one(sc, ORLOP__ENTRY__WHAT_CA, &e);
 }
 
-static void add_token(struct scenario *sc, char *role, ProtobufCBinaryData hash) {
+static void add_token(struct scenario *sc, const char *role, ProtobufCBinaryData hash) {
     Orlop__TokenCreateRequest r = ORLOP__TOKEN_CREATE_REQUEST__INIT;
     Orlop__RequestId id;
     scenario__request_id(sc, &id);
@@ -60,7 +58,7 @@ static void add_token(struct scenario *sc, char *role, ProtobufCBinaryData hash)
 }
 
 /* The first one makes the cluster, and needs no token. */
-static void admit(struct scenario *sc, char *name, char *role) {
+static void admit(struct scenario *sc, const char *name, const char *role) {
     Orlop__StoredPrincipal p = ORLOP__STORED_PRINCIPAL__INIT;
     Orlop__EntryPrincipal e = ORLOP__ENTRY_PRINCIPAL__INIT;
     uint8_t digest[CERT_KEY_LEN];
@@ -69,7 +67,7 @@ static void admit(struct scenario *sc, char *name, char *role) {
     p.name = name;
     p.role = role;
     p.key = (ProtobufCBinaryData){sizeof digest, digest};
-    p.ca = ca_name;
+    p.ca = "ca";
     e.principal = &p;
     if (p.id == 1)
         add_ca(sc);
@@ -82,7 +80,7 @@ static void demote(struct scenario *sc, const char *name) {
     ensure(identities_demote(&sc->s, name) == 0);
 }
 
-bool scenario__who(struct scenario *sc, char **w, size_t n) {
+bool scenario__who(struct scenario *sc, const char **w, size_t n) {
     if (str_eq(w[0], "tenant"))
         set_tenant(sc, w, n);
     else if (str_eq(w[0], "admit") && n == 3)

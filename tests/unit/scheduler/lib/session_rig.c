@@ -154,7 +154,7 @@ void apply_one(Orlop__Entry__WhatCase what, void *body) {
     if (result.code) fail_msg("%s", result.text);
 }
 
-void hello(struct bus_stream *s, char *node, Orlop__Version *acked) {
+void hello(struct bus_stream *s, const char *node, Orlop__Version *acked) {
     static uint8_t store[16] = {1};
     Orlop__Hello h = ORLOP__HELLO__INIT;
     Orlop__AgentUp m = ORLOP__AGENT_UP__INIT;
@@ -176,7 +176,7 @@ void close_stream(struct bus_stream *s) {
     s->ops->closed(s->ctx, s, &gone);
 }
 
-void sync_node(char *node) {
+void sync_node(const char *node) {
     static uint8_t store[16] = {1};
     Orlop__Inventory inventory = ORLOP__INVENTORY__INIT;
     Orlop__EntryNodeRegister r = ORLOP__ENTRY_NODE_REGISTER__INIT;
@@ -201,7 +201,7 @@ void say(struct bus_stream *s, Orlop__AgentUp__WhatCase what, void *body) {
     s->ops->data(s->ctx, s, data, len);
 }
 
-void begin_session_of(struct bus_stream *s, char *node) {
+void begin_session_of(struct bus_stream *s, const char *node) {
     Orlop__TaskStatus other = ORLOP__TASK_STATUS__INIT, *list[] = {&other};
     Orlop__Report report = ORLOP__REPORT__INIT;
     if (!state_node(&f.sched.state, node)) sync_node(node);

@@ -58,12 +58,12 @@ extern struct session_rig f;
 int setup(void **state);
 int teardown(void **state);
 void apply_one(Orlop__Entry__WhatCase what, void *body);
-void hello(struct bus_stream *s, char *node, Orlop__Version *acked);
+void hello(struct bus_stream *s, const char *node, Orlop__Version *acked);
 void close_stream(struct bus_stream *s);
-void sync_node(char *node);
+void sync_node(const char *node);
 void say(struct bus_stream *s, Orlop__AgentUp__WhatCase what, void *body);
 /* NODE, which is up, has a new session S. It reports a task that is not its own. */
-void begin_session_of(struct bus_stream *s, char *node);
+void begin_session_of(struct bus_stream *s, const char *node);
 void sync_is_applied(void);
 
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)

@@ -30,14 +30,14 @@ void shop_apply(struct rig *r, const char *replicas, uint64_t number, struct err
     char rep[32];
     snprintf(rep, sizeof rep, "replicas=%s", replicas);
     char net[] = "network", key[] = "default", vol[] = "volume", data[] = "data";
-    char *n[] = {net, key}, *v[] = {vol, data};
+    const char *n[] = {net, key}, *v[] = {vol, data};
     manifest_text_add(&m, n, 2);
     manifest_text_add(&m, v, 2);
     char s1[] = "service", db[] = "db", dbnet[] = "net=default", mount[] = "mount=data:/data";
-    char *d[] = {s1, db, dbnet, mount};
+    const char *d[] = {s1, db, dbnet, mount};
     manifest_text_add(&m, d, 4);
     char s2[] = "service", web[] = "web", webnet[] = "net=default", needs[] = "needs=db:started";
-    char *w[] = {s2, web, rep, webnet, needs};
+    const char *w[] = {s2, web, rep, webnet, needs};
     manifest_text_add(&m, w, 5);
     Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
     Orlop__RequestId id = rig_request_id(r);

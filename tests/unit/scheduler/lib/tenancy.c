@@ -61,13 +61,13 @@ struct err tenancy_set(struct fixture *f, Orlop__Tenant t, bool create) {
     return tenancy_apply_one(f, &e);
 }
 
-Orlop__Tenant tenancy_tenant(char *name) {
+Orlop__Tenant tenancy_tenant(const char *name) {
     Orlop__Tenant t = ORLOP__TENANT__INIT;
     t.name = name;
     return t;
 }
 
-void tenancy_shop_init(struct shop *s, char *tenant_name) {
+void tenancy_shop_init(struct shop *s, const char *tenant_name) {
     orlop__resources__init(&s->resources);
     orlop__port__init(&s->port);
     orlop__mount__init(&s->mount);
@@ -122,7 +122,7 @@ struct err tenancy_up(struct fixture *f, struct shop *s) {
     return tenancy_apply_one(f, &e);
 }
 
-struct err tenancy_run_once(struct fixture *f, const struct shop *s, char *name) {
+struct err tenancy_run_once(struct fixture *f, const struct shop *s, const char *name) {
     Orlop__AppRunRequest r = ORLOP__APP_RUN_REQUEST__INIT;
     Orlop__OneOff of = ORLOP__ONE_OFF__INIT;
     Orlop__Entry e = ORLOP__ENTRY__INIT;
@@ -146,7 +146,7 @@ struct err tenancy_run_once(struct fixture *f, const struct shop *s, char *name)
     return tenancy_apply_one(f, &e);
 }
 
-int tenancy_create_task(struct fixture *f, char *app) {
+int tenancy_create_task(struct fixture *f, const char *app) {
     Orlop__EntryTaskCreate t = ORLOP__ENTRY_TASK_CREATE__INIT;
     Orlop__Entry e = ORLOP__ENTRY__INIT;
     t.app = app;
@@ -159,7 +159,7 @@ int tenancy_create_task(struct fixture *f, char *app) {
     return tenancy_apply_one(f, &e).code;
 }
 
-struct task *tenancy_run_task(struct fixture *f, char *app, uint32_t slot) {
+struct task *tenancy_run_task(struct fixture *f, const char *app, uint32_t slot) {
     return tenancy_run_task_of(f, state_service(&f->state, app, "web"), slot);
 }
 
@@ -180,7 +180,7 @@ struct task *tenancy_run_task_of(struct fixture *f, struct service *svc, uint32_
     return t;
 }
 
-struct err tenancy_scale(struct fixture *f, char *app, uint32_t replicas) {
+struct err tenancy_scale(struct fixture *f, const char *app, uint32_t replicas) {
     Orlop__ScaleTo one = ORLOP__SCALE_TO__INIT, *list[] = {&one};
     Orlop__AppScaleRequest r = ORLOP__APP_SCALE_REQUEST__INIT;
     Orlop__Entry e = ORLOP__ENTRY__INIT;
@@ -205,7 +205,7 @@ void tenancy_end(struct fixture *f, struct task *t) {
     assert_int_equal(state__release_task_resources(&f->state, t), 0);
 }
 
-struct err tenancy_down(struct fixture *f, char *app) {
+struct err tenancy_down(struct fixture *f, const char *app) {
     Orlop__AppRemoveRequest r = ORLOP__APP_REMOVE_REQUEST__INIT;
     Orlop__Entry e = ORLOP__ENTRY__INIT;
     r.request = tenancy_request(f);
@@ -215,7 +215,7 @@ struct err tenancy_down(struct fixture *f, char *app) {
     return tenancy_apply_one(f, &e);
 }
 
-void tenancy_call_it(struct shop *s, char *app, char *network, char *volume) {
+void tenancy_call_it(struct shop *s, const char *app, const char *network, const char *volume) {
     s->app.name = app;
     s->network.name = network;
     s->volume.name = volume;
@@ -230,7 +230,7 @@ void tenancy_fill_quota(struct fixture *f, struct shop *s) {
     assert_int_equal(tenancy_up(f, s).code, 0);
 }
 
-void tenancy_open_shop(struct fixture *f, struct shop *s, char *tenant) {
+void tenancy_open_shop(struct fixture *f, struct shop *s, const char *tenant) {
     assert_int_equal(tenancy_set(f, tenancy_tenant(tenant), true).code, 0);
     tenancy_shop_init(s, tenant);
 }

@@ -36,24 +36,24 @@ int tenancy_teardown(void **state);
 struct err tenancy_apply_one(struct fixture *f, Orlop__Entry *e);
 Orlop__RequestId *tenancy_request(struct fixture *f);
 struct err tenancy_set(struct fixture *f, Orlop__Tenant t, bool create);
-Orlop__Tenant tenancy_tenant(char *name);
-void tenancy_shop_init(struct shop *s, char *tenant_name);
+Orlop__Tenant tenancy_tenant(const char *name);
+void tenancy_shop_init(struct shop *s, const char *tenant_name);
 struct err tenancy_up(struct fixture *f, struct shop *s);
 /* `orlop run` of web, as the service and container NAME. */
-struct err tenancy_run_once(struct fixture *f, const struct shop *s, char *name);
-int tenancy_create_task(struct fixture *f, char *app);
+struct err tenancy_run_once(struct fixture *f, const struct shop *s, const char *name);
+int tenancy_create_task(struct fixture *f, const char *app);
 /* The newest container of SVC, or of web, runs on a node. */
 struct task *tenancy_run_task_of(struct fixture *f, struct service *svc, uint32_t slot);
-struct task *tenancy_run_task(struct fixture *f, char *app, uint32_t slot);
-struct err tenancy_scale(struct fixture *f, char *app, uint32_t replicas);
+struct task *tenancy_run_task(struct fixture *f, const char *app, uint32_t slot);
+struct err tenancy_scale(struct fixture *f, const char *app, uint32_t replicas);
 /* Told to end, as by `down` or an update; its program does not care. */
 void tenancy_tell_to_end(struct task *t);
 void tenancy_end(struct fixture *f, struct task *t);
-struct err tenancy_down(struct fixture *f, char *app);
-void tenancy_call_it(struct shop *s, char *app, char *network, char *volume);
+struct err tenancy_down(struct fixture *f, const char *app);
+void tenancy_call_it(struct shop *s, const char *app, const char *network, const char *volume);
 /* acme may have two tasks, one CPU; its shop has them. */
 void tenancy_fill_quota(struct fixture *f, struct shop *s);
-void tenancy_open_shop(struct fixture *f, struct shop *s, char *tenant);
+void tenancy_open_shop(struct fixture *f, struct shop *s, const char *tenant);
 void tenancy_expect(struct err why, int code, const char *words);
 /* As if it had been admitted beside others, before any of them was applied. */
 struct err tenancy_apply_unasked(struct fixture *f, Orlop__Entry__WhatCase what, void *request);

@@ -17,7 +17,7 @@ struct sched sched;
 
 void start(struct fixture *f, uint32_t acmes_replicas) {
     static const struct paths paths;
-    char *const tenants[] = {"acme", "globex", ""};
+    const char *const tenants[] = {"acme", "globex", ""};
     uint8_t *bytes;
     size_t len;
     for (size_t i = 0; i < array_len(tenants); i++) {

@@ -45,7 +45,7 @@ int two_teardown(void **state) {
 bool says_pulled(struct bus_stream *s, uint32_t method) {
     Orlop__ImagePullAnswer m = ORLOP__IMAGE_PULL_ANSWER__INIT;
     Orlop__ImageInfo info = ORLOP__IMAGE_INFO__INIT;
-    char *names[] = {image};
+    const char *names[] = {image};
     info.digest = good;
     info.names = names;
     info.n_names = 1;
@@ -82,7 +82,7 @@ const char *resolve(struct members *w, struct client *ada, Orlop__ImageRef__Ask 
     return r == 0 ? m->digest : NULL;
 }
 
-int pull_and_run(struct members *w, struct client *c, char *node) {
+int pull_and_run(struct members *w, struct client *c, const char *node) {
     Orlop__ImagePullRequest pull = ORLOP__IMAGE_PULL_REQUEST__INIT;
     Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
     Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
@@ -116,7 +116,7 @@ int pull_and_run(struct members *w, struct client *c, char *node) {
     return r;
 }
 
-const Orlop__TaskListAnswer *run_as(struct members *w, struct client *c, char *name,
+const Orlop__TaskListAnswer *run_as(struct members *w, struct client *c, const char *name,
                                     const char *node, Orlop__Service service, size_t n) {
     Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
     Orlop__App app = ORLOP__APP__INIT;
@@ -124,7 +124,8 @@ const Orlop__TaskListAnswer *run_as(struct members *w, struct client *c, char *n
     struct err err;
     Orlop__Placement where = ORLOP__PLACEMENT__INIT;
     Orlop__RequestId id;
-    char text[128], *constraints[] = {text};
+    char text[128];
+    const char *constraints[] = {text};
     const Orlop__TaskListAnswer *m;
     snprintf(text, sizeof text, "node.id == %s", node ? node : "");
     where.constraints = constraints;
@@ -157,7 +158,7 @@ const Orlop__TaskListAnswer *run_as(struct members *w, struct client *c, char *n
     return NULL;
 }
 
-char *run_on(struct members *w, char *name, const char *node, Orlop__Service service) {
+const char *run_on(struct members *w, const char *name, const char *node, Orlop__Service service) {
     return run_as(w, w->root, name, node, service, 1)->tasks[0]->task;
 }
 

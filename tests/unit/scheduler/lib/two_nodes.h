@@ -36,12 +36,12 @@ bool says_nothing_is_there(struct bus_stream *s, uint32_t method);
 /* What ADA's `up` is told that the image means; NULL: nobody has it. */
 const char *resolve(struct members *w, struct client *ada, Orlop__ImageRef__Ask how);
 /* The tenant at C pulls by NODE and asks for the image by its digest. Is its app with that image taken then? */
-int pull_and_run(struct members *w, struct client *c, char *node);
+int pull_and_run(struct members *w, struct client *c, const char *node);
 /* The tasks of SERVICE, once N of them are on nodes. NODE NULL: any. */
-const Orlop__TaskListAnswer *run_as(struct members *w, struct client *c, char *name,
+const Orlop__TaskListAnswer *run_as(struct members *w, struct client *c, const char *name,
                                     const char *node, Orlop__Service service, size_t n);
-char *run_on(struct members *w, char *name, const char *node,
-             Orlop__Service service); /* its task */
+const char *run_on(struct members *w, const char *name, const char *node,
+                   Orlop__Service service); /* its task */
 
 /* Of a stream whose context is an int: 1 for data, then its end's code. */
 void on_followed(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len);

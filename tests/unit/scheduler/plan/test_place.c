@@ -260,7 +260,7 @@ static bool obey(struct state *s, uint32_t failing) {
                 continue;
             Orlop__TaskStatus *st = list[e.n_tasks] = &said[e.n_tasks];
             orlop__task_status__init(st);
-            snprintf(st->task = ids[e.n_tasks++], sizeof ids[0], "%s", t->id);
+            snprintf(str_writable(st->task = ids[e.n_tasks++]), sizeof ids[0], "%s", t->id);
             st->boot = st->attempt = 1;
             st->started_unix_ms = s->now_ms;
             st->state = stops   ? ORLOP__TASK_STATE__SHUTDOWN

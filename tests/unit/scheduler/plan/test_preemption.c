@@ -40,7 +40,7 @@ static void plan_all(struct state *s) {
 }
 
 /* An app of one container, which is pending. */
-static struct task *want(struct fixture *f, char *tenant, char *name, uint32_t cpu,
+static struct task *want(struct fixture *f, const char *tenant, const char *name, uint32_t cpu,
                          uint32_t priority) {
     Orlop__Choice choice = ORLOP__CHOICE__INIT;
     char key[TENANT_FULL_MAX];
@@ -58,7 +58,7 @@ static struct task *want(struct fixture *f, char *tenant, char *name, uint32_t c
                        1);
 }
 
-static struct task *run(struct fixture *f, char *tenant, char *name, uint32_t cpu,
+static struct task *run(struct fixture *f, const char *tenant, const char *name, uint32_t cpu,
                         uint32_t priority) {
     struct task *t = want(f, tenant, name, cpu, priority);
     plan_all(&f->state);
@@ -66,13 +66,12 @@ static struct task *run(struct fixture *f, char *tenant, char *name, uint32_t cp
 }
 
 /* VICTIM, SECOND: may be NULL. */
-static int claim(struct fixture *f, const struct task *t, char *node, const struct task *victim,
-                 const struct task *second) {
+static int claim(struct fixture *f, const struct task *t, const char *node,
+                 const struct task *victim, const struct task *second) {
     Orlop__EntryTaskClaim c = ORLOP__ENTRY_TASK_CLAIM__INIT;
     Orlop__Entry e = ORLOP__ENTRY__INIT;
-    char *ids[] = {victim ? (char *) (uintptr_t) victim->id : NULL,
-                   second ? (char *) (uintptr_t) second->id : NULL};
-    c.task = (char *) (uintptr_t) t->id;
+    const char *ids[] = {victim ? victim->id : NULL, second ? second->id : NULL};
+    c.task = t->id;
     c.node = node;
     c.victims = ids;
     c.n_victims = second ? 2 : victim ? 1 : 0;

@@ -66,7 +66,8 @@ static const char *block(const char *pairs) {
 }
 
 static void serve_routes_on_n2(void) {
-    char name[] = "n2", *names = name;
+    char name[] = "n2";
+    const char *names = name;
     Orlop__RouteSetRequest q = ORLOP__ROUTE_SET_REQUEST__INIT;
     Orlop__Routing routing = ORLOP__ROUTING__INIT;
     routing.nodes = &names;

@@ -137,7 +137,8 @@ static struct err deploy(struct fixture *f, size_t n, size_t n_routes) {
     tenancy_call_it(&s, numbered("a", n, name), name, name);
     for (size_t i = 0; i < n_routes; i++) {
         orlop__route__init(list[i] = &routes[i]);
-        snprintf(routes[i].host = hosts[i], NAME_BYTES, "h%zu.a%zu.test", i, n);
+        routes[i].host = hosts[i];
+        snprintf(hosts[i], NAME_BYTES, "h%zu.a%zu.test", i, n);
         routes[i].port = 80;
     }
     s.web.routes = list;
@@ -145,7 +146,7 @@ static struct err deploy(struct fixture *f, size_t n, size_t n_routes) {
     return tenancy_up(f, &s);
 }
 
-static struct err set_pool(struct fixture *f, char *cidr) {
+static struct err set_pool(struct fixture *f, const char *cidr) {
     Orlop__PoolsRequest r = ORLOP__POOLS_REQUEST__INIT;
     r.networks = cidr;
     return tenancy_apply_unasked(f, ORLOP__ENTRY__WHAT_POOLS_SET, &r);
@@ -237,7 +238,7 @@ static void test_the_inventory_does_not_search_all_apps_for_each_volume(void **s
 
 /* --- secrets ---------------------------------------------------------------------------------- */
 
-static struct err add_secret(struct fixture *f, size_t n, char *label) {
+static struct err add_secret(struct fixture *f, size_t n, const char *label) {
     char name[NAME_BYTES];
     Orlop__KeyValue pair = ORLOP__KEY_VALUE__INIT, *labels[] = {&pair};
     Orlop__StoredContent content = ORLOP__STORED_CONTENT__INIT;
@@ -352,7 +353,7 @@ static void test_sources(void **state) {
 /* --- snapshots -------------------------------------------------------------------------------- */
 
 /* Snapshot N of APP, from a schedule. It replaces snapshot EXPIRED, unless that is 0. */
-static struct err add_snapshot(struct fixture *f, char *tenant, char *app, size_t n,
+static struct err add_snapshot(struct fixture *f, const char *tenant, const char *app, size_t n,
                                uint64_t expired) {
     char name[NAME_BYTES], full[TENANT_FULL_MAX], tree[SNAPS_DIGEST_MAX];
     Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
@@ -370,7 +371,7 @@ static struct err add_snapshot(struct fixture *f, char *tenant, char *app, size_
     part.place = &place;
     part.tree = tree;
     part.bytes = 100;
-    part.nodes = (char *[]){part.node = "node"};
+    part.nodes = (const char *[]){part.node = "node"};
     part.n_nodes = 1;
     m.id = n;
     m.name = numbered("an-app-with-a-long-name-20270101-", n, name);

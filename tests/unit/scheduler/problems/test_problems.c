@@ -223,7 +223,8 @@ static void test_availability(void **) {
 }
 
 static void test_late_snapshots_and_copies(void **) {
-    char hourly[] = "@hourly", n2[] = "n2", *copies[] = {n2};
+    char hourly[] = "@hourly", n2[] = "n2";
+    const char *copies[] = {n2};
     Orlop__SnapshotPolicy policy = ORLOP__SNAPSHOT_POLICY__INIT;
     policy.schedule = hourly;
     policy.keep_count = 1;
@@ -326,7 +327,7 @@ static void restart_after(int exit_code, const char *how) {
     st.attempt++;
     st.last_exit_known = true;
     st.last_exit_code = exit_code;
-    st.last_end = (char *) (uintptr_t) how;
+    st.last_end = how;
     e.node = t->node->name;
     e.tasks = &list;
     e.n_tasks = 1;
@@ -448,8 +449,8 @@ static void test_no_event_stays_in_the_future(void **) {
 
 static void record(const char *role, const char *tenant, int64_t ms) {
     Orlop__AuditRecord m = ORLOP__AUDIT_RECORD__INIT;
-    m.role = (char *) (uintptr_t) role;
-    m.tenant = (char *) (uintptr_t) tenant;
+    m.role = role;
+    m.tenant = tenant;
     m.time_unix_ms = ms;
     assert_int_equal(audit_log_add(&leader.audit, &m), 0);
 }
@@ -475,9 +476,9 @@ static void test_a_tenant_cannot_evict_the_audit_records_of_others(void **) {
 
 static void record_user(const char *user, const char *role, const char *target) {
     Orlop__AuditRecord m = ORLOP__AUDIT_RECORD__INIT;
-    m.user = (char *) (uintptr_t) user;
-    m.role = (char *) (uintptr_t) role;
-    m.target = (char *) (uintptr_t) target;
+    m.user = user;
+    m.role = role;
+    m.target = target;
     assert_int_equal(audit_log_add(&leader.audit, &m), 0);
 }
 
@@ -518,7 +519,8 @@ static void test_audit_records_expire_after_30_days_but_the_newest_stay(void **)
 
 static void test_an_audit_target_is_bounded_and_cannot_be_forged(void **) {
     Orlop__AppLifeRequest q = ORLOP__APP_LIFE_REQUEST__INIT;
-    char text[AUDIT_TARGET_MAX], name[1000] = "a verb=x\n\xff", *names[] = {name, name, name, name};
+    char text[AUDIT_TARGET_MAX], name[1000] = "a verb=x\n\xff";
+    const char *names[] = {name, name, name, name};
     q.app = (char[]){"acme@shop"};
     q.verb = ORLOP__LIFE_VERB__LIFE_STOP;
     q.names = names;

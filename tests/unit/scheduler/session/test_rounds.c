@@ -47,7 +47,7 @@ static void session_send_heartbeat(struct bus_stream *s) {
 }
 
 static void test_a_node_dictates_no_command(void **) {
-    static char *const cases[][2] = {
+    static const char *const cases[][2] = {
         {"ufw allow PORT/PROTOCOL"},
         {"nft insert rule inet my-table in_1 PROTOCOL dport PORT accept"},
         {"ufw allow PORT/PROTOCOL; true", "see its manual"},

@@ -271,7 +271,7 @@ static void test_a_node_does_not_keep_all_waiting_by_new_sessions(void **) {
 static void test_a_node_fills_neither_log_nor_events(void **) {
     struct bus_stream s;
     uint8_t client[16] = {1};
-    char *names[] = {"acme", "acme", "nobody"};
+    const char *names[] = {"acme", "acme", "nobody"};
     Orlop__RequestId id = ORLOP__REQUEST_ID__INIT;
     Orlop__TenantSetRequest q = ORLOP__TENANT_SET_REQUEST__INIT;
     Orlop__Tenant t = ORLOP__TENANT__INIT;

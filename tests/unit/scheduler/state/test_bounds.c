@@ -131,7 +131,7 @@ static void test_the_name_of_an_image_that_is_too_large_leaves_the_old_one(void 
 /* --- what all tenants share ------------------------------------------------------------------- */
 
 /* What becomes of `network create` and `network rm` of TENANT. */
-static struct err make_and_remove(char *tenant) {
+static struct err make_and_remove(const char *tenant) {
     Orlop__Network n = ORLOP__NETWORK__INIT;
     Orlop__NetworkCreateRequest create = ORLOP__NETWORK_CREATE_REQUEST__INIT;
     Orlop__NetworkRemoveRequest remove = ORLOP__NETWORK_REMOVE_REQUEST__INIT;
@@ -255,7 +255,7 @@ static void test_addresses_of_a_service_that_has_gone_back_count(void **) {
 
 static void test_a_tenant_has_no_millions_of_short_names(void **) {
     static struct large a;
-    static char *aliases[LIMIT_LIST];
+    static const char *aliases[LIMIT_LIST];
     struct err why;
     make_tenant("acme");
     make_large(&a, "a", 1, 0);

@@ -138,7 +138,7 @@ static void test_who_may_have_what_is_asked_before_the_log_not_behind_it(void **
     assert_int_equal(apply_admits_app(&s, &r, &err), -EINVAL);
     r.remove_orphans = true;
     assert_int_equal(apply_admits_app(&s, &r, &err), 0);
-    r.keep = (char *[]){db.name}; /* it is in the file, in another profile */
+    r.keep = (const char *[]){db.name}; /* it is in the file, in another profile */
     r.n_keep = 1;
     assert_int_equal(apply_admits_app(&s, &r, &err), -EINVAL);
     assert_non_null(strstr(err.text, "service db: tenant guest must not have privileged"));
@@ -170,7 +170,7 @@ static void test_a_dependency_that_stays_behind_is_not_missed(void **state) {
     app.n_services = 2;
     r.app = &app;
     r.request = &id;
-    r.only = (char *[]){web.name};
+    r.only = (const char *[]){web.name};
     r.n_only = 1;
     assert_int_equal(apply_admits_app(&s, &r, &err), 0);
 
@@ -186,7 +186,7 @@ static void test_a_dependency_that_stays_behind_is_not_missed(void **state) {
     app.services = &both[1];
     app.n_services = 1;
     r.remove_orphans = true;
-    r.keep = (char *[]){web.name};
+    r.keep = (const char *[]){web.name};
     r.n_keep = 1;
     assert_int_equal(apply_admits_app(&s, &r, &err), 0);
     state_fini(&s);
@@ -245,7 +245,7 @@ static void test_a_part_written_again_is_no_new_revision(void **state) {
 }
 
 /* As the API has it: what counts as a part of the app, and what is beside it. */
-static void write_with_login(struct state *s, Orlop__AppApplyRequest *r, char *token,
+static void write_with_login(struct state *s, Orlop__AppApplyRequest *r, const char *token,
                              uint64_t idx) {
     struct err err = {0};
     Orlop__RegistryLogin l = ORLOP__REGISTRY_LOGIN__INIT, *one = &l;
@@ -551,7 +551,7 @@ static void test_another_order_of_a_mapping_is_no_change(void **state) {
     assert_string_equal(was, is);
 
     new.networks = (Orlop__ServiceNetwork *[]){&b, &a};
-    r.ranked = (char *[]){"web"}; /* its networks are in order of priority */
+    r.ranked = (const char *[]){"web"}; /* its networks are in order of priority */
     r.n_ranked = 1;
     order_lists_like_old_manifest(&r, &before);
     assert_string_equal(new.networks[0]->network, "b");

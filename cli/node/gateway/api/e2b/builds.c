@@ -96,7 +96,7 @@ void e2b_upload_archive(struct call *c) {
     }
 
     q.ticket = call_strdup(c, http_path(c->http) + strlen(UPLOAD_PATH));
-    str_make_printable(q.ticket, "");
+    str_make_printable(str_writable(q.ticket), "");
     call_forward_request_body(c, true);
     call_open_scheduler_stream(c, ORLOP__SANDBOX_METHOD__SANDBOX_BUILD_UPLOAD, &q.base,
                                on_ticket_accepted, on_upload_ended);

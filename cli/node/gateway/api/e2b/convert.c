@@ -65,7 +65,7 @@ int e2b_read_number(const json_t *body, const char *name, uint64_t max, uint64_t
     return 0;
 }
 
-int e2b_read_text(struct arena *a, const json_t *body, const char *name, char **ret,
+int e2b_read_text(struct arena *a, const json_t *body, const char *name, const char **ret,
                   struct err *err) {
     json_t *value;
     int r = read_member(body, name, JSON_STRING, &value, err);
@@ -73,7 +73,7 @@ int e2b_read_text(struct arena *a, const json_t *body, const char *name, char **
     return r;
 }
 
-int e2b_read_texts(struct arena *a, const json_t *body, const char *name, char ***ret,
+int e2b_read_texts(struct arena *a, const json_t *body, const char *name, const char ***ret,
                    size_t *ret_n, struct err *err) {
     json_t *list;
     if (read_member(body, name, JSON_ARRAY, &list, err) < 0) return -EINVAL;
@@ -204,7 +204,7 @@ int e2b_read_recipe(struct arena *a, const json_t *body, Orlop__SandboxRecipe **
 
 /* --- responses --- */
 
-json_t *e2b_texts_json(char *const *texts, size_t n) {
+json_t *e2b_texts_json(const char *const *texts, size_t n) {
     json_t *list = need(json_array());
     for (size_t i = 0; i < n; i++) (void) json_array_append_new(list, json_string(texts[i]));
     return list;

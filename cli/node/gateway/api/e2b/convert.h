@@ -18,11 +18,11 @@ must_use int e2b_reject_unknown_members(json_t *body, const char *known, struct 
 must_use int e2b_read_flag(const json_t *body, const char *name, bool *ret, struct err *err);
 must_use int e2b_read_number(const json_t *body, const char *name, uint64_t max, uint64_t *ret,
                              struct err *err);
-must_use int e2b_read_text(struct arena *a, const json_t *body, const char *name, char **ret,
+must_use int e2b_read_text(struct arena *a, const json_t *body, const char *name, const char **ret,
                            struct err *err);
 /* An absent list is empty. */
-must_use int e2b_read_texts(struct arena *a, const json_t *body, const char *name, char ***ret,
-                            size_t *ret_n, struct err *err);
+must_use int e2b_read_texts(struct arena *a, const json_t *body, const char *name,
+                            const char ***ret, size_t *ret_n, struct err *err);
 must_use int e2b_read_timeout(const json_t *body, uint64_t *ret_ms, struct err *err);
 
 must_use int e2b_parse_create_request(struct arena *a, json_t *body,
@@ -33,7 +33,7 @@ must_use int e2b_read_recipe(struct arena *a, const json_t *body, Orlop__Sandbox
                              struct err *err);
 
 json_t *e2b_time_json(int64_t unix_ms);
-json_t *e2b_texts_json(char *const *texts, size_t n);
+json_t *e2b_texts_json(const char *const *texts, size_t n);
 /* With the tokens, if M has them. The hosts of its ports are below DOMAIN, unless a route publishes them. */
 json_t *e2b_sandbox_json(const Orlop__SandboxInfo *m, const char *domain);
 json_t *e2b_snapshot_json(const Orlop__SandboxTemplateInfo *m);

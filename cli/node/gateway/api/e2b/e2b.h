@@ -11,7 +11,7 @@
 bool e2b_is_guest_call(const struct http_request *r);
 void e2b_relay(struct call *c);
 /* Responds to C with the daemon's response to "GET TARGET". */
-void e2b_relay_get(struct call *c, char *id, char *token, const char *target);
+void e2b_relay_get(struct call *c, const char *id, const char *token, const char *target);
 
 /* builds.c. The URL of an upload authorizes it, and its body is streamed. */
 bool e2b_is_archive_upload(const struct http_request *r);

@@ -478,7 +478,7 @@ void e2b_relay(struct call *c) {
     open_stream(c);
 }
 
-void e2b_relay_get(struct call *c, char *id, char *token, const char *target) {
+void e2b_relay_get(struct call *c, const char *id, const char *token, const char *target) {
     struct relay *x = new_relay(c);
     x->open.id = id;
     x->open.port = SANDBOX_DAEMON_PORT;

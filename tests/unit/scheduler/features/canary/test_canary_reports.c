@@ -47,7 +47,7 @@ static void set_route_nodes(void) {
     Orlop__RouteSetRequest q = ORLOP__ROUTE_SET_REQUEST__INIT;
     Orlop__Routing routing = ORLOP__ROUTING__INIT;
     Orlop__RequestId id = ORLOP__REQUEST_ID__INIT;
-    routing.nodes = (char *[]){n2.name, n3.name};
+    routing.nodes = (const char *[]){n2.name, n3.name};
     routing.n_nodes = 2;
     routing.http_port = 80;
     routing.https_port = 443;

@@ -125,11 +125,10 @@ static int stop(void **) {
 /* --- tests --- */
 
 static void test_copy_goes_to_a_node_that_could_run_it(void **) {
-    static char arm64[] = "arm64";
     const struct tracked_image *image = start(NODES, 1);
     f.nodes[1].up = false;
     f.nodes[2].mode = ORLOP__NODE_MODE__NODE_DRAINING;
-    f.inventories[3].arch = arm64;
+    f.inventories[3].arch = "arm64";
     f.disconnected = "n4";
     for (unsigned i = 0; i < FAILURES; i++)
         assert_ptr_equal(image_locations_choose_node(&image->locations, i), &f.nodes[5]);

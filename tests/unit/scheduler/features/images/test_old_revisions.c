@@ -50,7 +50,7 @@ static void test_only_the_last_revisions_hold_their_images(void **state) {
 
 static void test_large_revisions_are_kept_within_a_budget(void **state) {
     static char directory[4000];
-    static char *words[16];
+    static const char *words[16];
     struct fixture *f = *state;
     struct shop s;
     tenancy_shop_init(&s, "");

@@ -134,10 +134,9 @@ static void settle(void) {
 }
 
 static struct bus_stream *want(void) {
-    static char digest[] = "sha256:1";
     Orlop__ImageWanted m = ORLOP__IMAGE_WANTED__INIT;
     struct bus_stream *s = open_stream(&f.conns[ASKER], ORLOP__IMAGES_METHOD__IMAGE_SOURCE);
-    m.digest = digest;
+    m.digest = "sha256:1";
     m.node = names[ASKER];
     distribute_handle_source_request(&f.sched, s, &m.base);
     settle();

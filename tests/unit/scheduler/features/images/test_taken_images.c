@@ -54,7 +54,7 @@ static void test_taken_node_decides_nothing_and_hears_no_password(void **state) 
     members_forget(&node, false);
 }
 
-static int tag(struct members *w, char *name, char *to) {
+static int tag(struct members *w, const char *name, const char *to) {
     Orlop__ImageTagRequest q = ORLOP__IMAGE_TAG_REQUEST__INIT;
     const void *answer;
     struct err err;
@@ -65,7 +65,7 @@ static int tag(struct members *w, char *name, char *to) {
 }
 
 static bool says_untagged(struct bus_stream *s, uint32_t method) {
-    static char *names[] = {"made-up:1", "shop:1"};
+    static const char *names[] = {"made-up:1", "shop:1"};
     Orlop__ImageRemoveAnswer m = ORLOP__IMAGE_REMOVE_ANSWER__INIT;
     m.untagged = names;
     m.n_untagged = array_len(names);
@@ -123,7 +123,7 @@ static char true_config[] = "{\"config\":{\"User\":\"app\"}}",
                 ":\"sha256:44136fa355b3678a1146ad16f7e8649e94fb4fc21fe77e8310c060f61caaf"
                 "f8a\"},\"digest\" : \"sha256:c9d7147422e3247d86906307227a9ed7fdfcee85a6992"
                 "f016a1edb9070bfb92b\"}}";
-static char *_Atomic said_config, *_Atomic said_manifest;
+static const char *_Atomic said_config, *_Atomic said_manifest;
 
 static bool says_config(struct bus_stream *s, uint32_t method) {
     Orlop__ImageInfo m = ORLOP__IMAGE_INFO__INIT;
@@ -134,7 +134,8 @@ static bool says_config(struct bus_stream *s, uint32_t method) {
     return method == ORLOP__METHOD__IMAGE_INSPECT;
 }
 
-static int inspect_image(struct members *w, char *name, char *config, char *manifest) {
+static int inspect_image(struct members *w, const char *name, const char *config,
+                         const char *manifest) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     const Orlop__ImageInfo *m;
     struct err err;
@@ -174,7 +175,7 @@ static bool says_saved(struct bus_stream *s, uint32_t method) {
     return has_fetched;
 }
 
-static const char *save(struct members *w, char *name) {
+static const char *save(struct members *w, const char *name) {
     Orlop__ImageSaveRequest q = ORLOP__IMAGE_SAVE_REQUEST__INIT;
     const Orlop__ImageInfo *m;
     q.names = &name;
@@ -243,18 +244,21 @@ static void test_taken_node_has_one_place_for_an_image(void **state) {
     client_close(c);
 }
 
-static char *_Atomic imported;
+static const char *_Atomic imported;
 
 static bool says_imported_often(struct bus_stream *s, uint32_t method) {
     enum { N = 100 };
     Orlop__ImageInfo m = ORLOP__IMAGE_INFO__INIT;
-    char texts[N][16], *names[N];
+    char texts[N][16];
+    const char *names[N];
     m.digest = imported;
     m.names = names;
     m.n_names = N;
     for (int round = 0; method == ORLOP__METHOD__IMAGE_IMPORT && round < 2; round++) {
-        for (int i = 0; i < N; i++)
-            snprintf(names[i] = texts[i], sizeof *texts, "a%d:%d", i, round);
+        for (int i = 0; i < N; i++) {
+            names[i] = texts[i];
+            snprintf(texts[i], sizeof *texts, "a%d:%d", i, round);
+        }
         if (round)
             bus_respond_pb(s, &m.base);
         else
@@ -291,7 +295,7 @@ static void test_taken_node_fills_no_log_by_an_import(void **state) {
 static bool says_imported_as_a_digest(struct bus_stream *s, uint32_t method) {
     Orlop__ImageInfo m = ORLOP__IMAGE_INFO__INIT;
     m.digest = evil;
-    m.names = (char *[]){good};
+    m.names = (const char *[]){good};
     m.n_names = 1;
     if (method == ORLOP__METHOD__IMAGE_IMPORT) bus_respond_pb(s, &m.base);
     return method == ORLOP__METHOD__IMAGE_IMPORT;
@@ -324,7 +328,8 @@ static void test_an_empty_message_is_not_the_end_of_a_pull(void **state) {
     assert_int_equal(names_kept(w)->n_images, 1);
 }
 
-static bool lists_good(struct bus_stream *s, uint32_t method, char *label, int64_t created_ms) {
+static bool lists_good(struct bus_stream *s, uint32_t method, const char *label,
+                       int64_t created_ms) {
     Orlop__ImageInfo one = ORLOP__IMAGE_INFO__INIT, *all[] = {&one};
     Orlop__ImageListAnswer m = ORLOP__IMAGE_LIST_ANSWER__INIT;
     one.digest = good;

@@ -171,7 +171,7 @@ static void test_dns_credentials_belong_to_their_provider(void **) {
     Orlop__StoredRouting m = ORLOP__STORED_ROUTING__INIT;
     Orlop__RouteSetRequest r = ORLOP__ROUTE_SET_REQUEST__INIT;
     one.provider = "one";
-    one.domains = (char *[]){"lan.test"};
+    one.domains = (const char *[]){"lan.test"};
     one.n_domains = 1;
     two.provider = "two";
     stored.acme_dns = wanted.acme_dns = &one;

@@ -18,7 +18,8 @@ constexpr int64_t NOW_MS = 1700000000000; /* of each entry */
 constexpr int64_t DAY_S = 86400;
 
 /* HOST: NULL, it has no route. */
-static struct err up_with(struct fixture *f, char *tenant, char *app, char *host, bool of_labels) {
+static struct err up_with(struct fixture *f, const char *tenant, const char *app, const char *host,
+                          bool of_labels) {
     Orlop__Route r = ORLOP__ROUTE__INIT, *list[] = {&r};
     struct shop s;
     tenancy_shop_init(&s, tenant);
@@ -53,7 +54,7 @@ static void test_routes_replace_no_container(void **state) {
 static void test_a_route_is_one_apps_and_a_tenant_has_its_hosts(void **state) {
     struct fixture *f = *state;
     Orlop__Tenant t = tenancy_tenant("acme");
-    t.hosts = (char *[]){"*.acme.test", "one.test"};
+    t.hosts = (const char *[]){"*.acme.test", "one.test"};
     t.n_hosts = 2;
     assert_int_equal(tenancy_set(f, t, true).code, 0);
     assert_int_equal(up_with(f, "", "a", "one.test", false).code, 0);
@@ -63,14 +64,15 @@ static void test_a_route_is_one_apps_and_a_tenant_has_its_hosts(void **state) {
     assert_int_equal(up_with(f, "", "a", NULL, false).code, 0);
     assert_int_equal(up_with(f, "acme", "b", "one.test", false).code, 0);
     assert_int_equal(up_with(f, "acme", "b", "x.y.acme.test", false).code, 0);
-    static char *const others[] = {"acme.test", "notacme.test", "a.one.test", "a.acme.test.test"};
+    static const char *const others[] = {"acme.test", "notacme.test", "a.one.test",
+                                         "a.acme.test.test"};
     for (size_t i = 0; i < array_len(others); i++)
         assert_int_equal(up_with(f, "acme", "b", others[i], false).code, -EPERM);
     t.hosts[0] = "*";
     assert_int_equal(tenancy_set(f, t, false).code, -EINVAL);
 }
 
-static int set_server(struct fixture *f, char *server, char *key) {
+static int set_server(struct fixture *f, const char *server, const char *key) {
     Orlop__Routing wanted = ORLOP__ROUTING__INIT;
     Orlop__RouteSetRequest r = ORLOP__ROUTE_SET_REQUEST__INIT;
     Orlop__Entry e = ORLOP__ENTRY__INIT;
@@ -85,7 +87,7 @@ static int set_server(struct fixture *f, char *server, char *key) {
 }
 
 /* REFUSAL: "", one for 90 days is given. */
-static void hear(struct fixture *f, char *host, char *refusal) {
+static void hear(struct fixture *f, const char *host, const char *refusal) {
     Orlop__EntryCertificate c = ORLOP__ENTRY_CERTIFICATE__INIT;
     Orlop__Entry e = ORLOP__ENTRY__INIT;
     c.host = host;
@@ -147,9 +149,9 @@ static void test_certificates_without_a_route_make_room(void **state) {
     assert_non_null(ingress_certificate(&f->state, "h2.test"));
 }
 
-static void give_hosts(struct fixture *f, char *tenant) {
+static void give_hosts(struct fixture *f, const char *tenant) {
     Orlop__Tenant t = tenancy_tenant(tenant);
-    t.hosts = (char *[]){"*.test"};
+    t.hosts = (const char *[]){"*.test"};
     t.n_hosts = 1;
     assert_int_equal(tenancy_set(f, t, true).code, 0);
 }
@@ -176,7 +178,7 @@ static void test_a_tenant_does_not_publish_the_proxies_ports(void **state) {
     Orlop__Routing wanted = ORLOP__ROUTING__INIT;
     Orlop__Snapshot m = ORLOP__SNAPSHOT__INIT;
     struct shop s;
-    wanted.nodes = (char *[]){"web1"};
+    wanted.nodes = (const char *[]){"web1"};
     wanted.n_nodes = 1;
     wanted.http_port = 8080;
     wanted.https_port = 8443;
@@ -225,7 +227,7 @@ static void test_no_secret_gets_to_the_proxies_unchecked(void **state) {
 }
 
 static Orlop__RouteSetRequest publish_request(struct fixture *f, Orlop__Routing *wanted,
-                                              char *host) {
+                                              const char *host) {
     Orlop__RouteSetRequest r = ORLOP__ROUTE_SET_REQUEST__INIT;
     orlop__routing__init(wanted);
     wanted->acme_server = "https://acme.test";
@@ -237,7 +239,7 @@ static Orlop__RouteSetRequest publish_request(struct fixture *f, Orlop__Routing 
     return r;
 }
 
-static int publish_api(struct fixture *f, char *host) {
+static int publish_api(struct fixture *f, const char *host) {
     Orlop__Routing wanted;
     Orlop__RouteSetRequest r = publish_request(f, &wanted, host);
     Orlop__Entry e = ORLOP__ENTRY__INIT;

@@ -283,12 +283,12 @@ static void test_no_node_draws_the_parts_of_others(void **state) {
     lead(*state);
     db.place = &place;
     db.tree = "a";
-    db.nodes = (char *[]){"db"};
+    db.nodes = (const char *[]){"db"};
     db.n_nodes = 1;
     db.bytes = 7;
     web = db;
     web.tree = "b";
-    web.nodes = (char *[]){"web"};
+    web.nodes = (const char *[]){"web"};
     web.bytes = UINT64_C(1) << 49;
     m.app = m.name = "shop";
     m.parts = (Orlop__SnapPart *[]){&db, &web};
@@ -305,7 +305,8 @@ static void test_no_node_draws_the_parts_of_others(void **state) {
 }
 
 /* Of APP on NODE, and to be copied to the node "spare". */
-static void add_snapshot_to_copy(struct state *s, char *app, char *name, char *node) {
+static void add_snapshot_to_copy(struct state *s, const char *app, const char *name,
+                                 const char *node) {
     Orlop__SnapshotPolicy policy = ORLOP__SNAPSHOT_POLICY__INIT;
     Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
     Orlop__SnapPart part = ORLOP__SNAP_PART__INIT;
@@ -313,7 +314,7 @@ static void add_snapshot_to_copy(struct state *s, char *app, char *name, char *n
     char digest[SNAPS_DIGEST_MAX];
     struct shop shop;
     tenancy_shop_init(&shop, "");
-    policy.copies = (char *[]){"spare"};
+    policy.copies = (const char *[]){"spare"};
     policy.n_copies = 1;
     shop.web.snapshot = &policy;
     part.place = &place;
@@ -363,7 +364,7 @@ static void test_an_import_goes_where_all_its_services_may(void **state) {
     Orlop__EntrySnapAdd e = ORLOP__ENTRY_SNAP_ADD__INIT;
     Orlop__Placement away = ORLOP__PLACEMENT__INIT;
     struct shop s;
-    char *node;
+    const char *node;
     add_node(f, "lead", true);
     open_shop(f, &s);
     lead(f);
@@ -375,7 +376,7 @@ static void test_an_import_goes_where_all_its_services_may(void **state) {
     Orlop__Service db = s.web;
     db.name = "db";
     db.placement = &away;
-    away.constraints = (char *[]){"node.id != node"};
+    away.constraints = (const char *[]){"node.id != node"};
     away.n_constraints = 1;
     s.app.services = (Orlop__Service *[]){&db, &s.web};
     s.app.n_services = 2;
@@ -414,9 +415,10 @@ static void test_a_tenant_that_keeps_a_sweep_away_moves_few_times(void **state) 
 enum { SNAPS = 32, TREES = SNAPS * SNAPS_PARTS_MAX };
 
 /* "n" has TREES of them, within the shares of APP's tenant. */
-static void add_snapshots(struct state *s, char *app) {
+static void add_snapshots(struct state *s, const char *app) {
     static Orlop__SnapPart parts[SNAPS_PARTS_MAX], *list[SNAPS_PARTS_MAX];
-    static char trees[SNAPS_PARTS_MAX][SNAPS_DIGEST_MAX], *holders[] = {"n"};
+    static char trees[SNAPS_PARTS_MAX][SNAPS_DIGEST_MAX];
+    static const char *holders[] = {"n"};
     Orlop__Snap m = ORLOP__SNAP__INIT;
     char name[16];
     m.app = app;
@@ -427,7 +429,8 @@ static void add_snapshots(struct state *s, char *app) {
         snprintf(name, sizeof name, "s%u", i);
         for (unsigned k = 0; k < SNAPS_PARTS_MAX; k++) {
             orlop__snap_part__init(list[k] = &parts[k]);
-            snprintf(parts[k].tree = trees[k], SNAPS_DIGEST_MAX, "%032x%032x", i, k);
+            parts[k].tree = trees[k];
+            snprintf(trees[k], SNAPS_DIGEST_MAX, "%032x%032x", i, k);
             parts[k].nodes = holders;
             parts[k].n_nodes = 1;
         }
@@ -463,7 +466,8 @@ static void test_tenants_with_many_trees_keep_no_node_from_being_swept(void **st
 static void test_a_store_with_very_many_trees_fits_one_request(void **state) {
     enum { MANY = 100, PARTS = 2000 };
     static Orlop__SnapPart parts[PARTS], *list[PARTS];
-    static char trees[PARTS][SNAPS_DIGEST_MAX], *holders[] = {"n"};
+    static char trees[PARTS][SNAPS_DIGEST_MAX];
+    static const char *holders[] = {"n"};
     struct fixture *f = *state;
     char name[16];
     Orlop__Snap m = ORLOP__SNAP__INIT;
@@ -476,7 +480,8 @@ static void test_a_store_with_very_many_trees_fits_one_request(void **state) {
         snprintf(name, sizeof name, "s%u", i);
         for (unsigned k = 0; k < PARTS; k++) {
             orlop__snap_part__init(list[k] = &parts[k]);
-            snprintf(parts[k].tree = trees[k], SNAPS_DIGEST_MAX, "%032x%032x", i, k);
+            parts[k].tree = trees[k];
+            snprintf(trees[k], SNAPS_DIGEST_MAX, "%032x%032x", i, k);
             parts[k].nodes = holders;
             parts[k].n_nodes = 1;
         }

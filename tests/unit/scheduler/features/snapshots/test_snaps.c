@@ -55,7 +55,7 @@ static struct err add(struct fixture *f, struct order o) {
     place.volume = volume;
     part.place = o.place ? o.place : &place;
     part.tree = tree;
-    part.nodes = (char *[]){part.node = "node"};
+    part.nodes = (const char *[]){part.node = "node"};
     part.n_nodes = 1;
     part.bytes = o.bytes;
     part.listing_bytes = o.listing_bytes;
@@ -86,7 +86,7 @@ static struct err add(struct fixture *f, struct order o) {
     return result;
 }
 
-static int drop(struct fixture *f, char *tenant, char *name) {
+static int drop(struct fixture *f, const char *tenant, const char *name) {
     Orlop__SnapRemoveRequest r = ORLOP__SNAP_REMOVE_REQUEST__INIT;
     Orlop__Entry entry = ORLOP__ENTRY__INIT;
     r.request = tenancy_request(f);
@@ -120,7 +120,7 @@ static void test_a_schedule_drops_its_own_alone(void **state) {
 }
 
 /* Returns the names that are left. */
-static const char *take_keeping_3h(struct fixture *f, char *schedule, int hour,
+static const char *take_keeping_3h(struct fixture *f, const char *schedule, int hour,
                                    int64_t elapsed_hours) {
     Orlop__SnapshotPolicy policy = ORLOP__SNAPSHOT_POLICY__INIT;
     policy.schedule = schedule;
@@ -304,7 +304,7 @@ static void test_a_tenant_has_only_its_own_files_decrypted(void **state) {
     Orlop__SnapFileContent c = ORLOP__SNAP_FILE_CONTENT__INIT;
     Orlop__Snap snap = ORLOP__SNAP__INIT;
     Orlop__EntrySnapAdd e = ORLOP__ENTRY_SNAP_ADD__INIT;
-    char *const apps[] = {"acme@shop", "other@shop", "shop"}, *node;
+    const char *const apps[] = {"acme@shop", "other@shop", "shop"}, *node;
     struct arena a;
     arena_init(&a, 1 << 20);
     q.tenant = "acme";
@@ -389,7 +389,7 @@ static struct err begin_swap(struct fixture *f, Orlop__SwapBeginRequest *r) {
     return tenancy_apply_one(f, &e);
 }
 
-static void step(struct fixture *f, char *app, char *failed) {
+static void step(struct fixture *f, const char *app, const char *failed) {
     Orlop__EntrySwapStep m = ORLOP__ENTRY_SWAP_STEP__INIT;
     Orlop__Entry e = ORLOP__ENTRY__INIT;
     m.app = app;
@@ -597,7 +597,7 @@ static void test_swaps_that_are_over_go_with_their_tenant(void **state) {
     struct fixture *f = *state;
     Orlop__TenantRemoveRequest remove = ORLOP__TENANT_REMOVE_REQUEST__INIT;
     Orlop__Swap w = ORLOP__SWAP__INIT;
-    char *const apps[] = {"acme@shop", "acme2@shop", "acme"};
+    const char *const apps[] = {"acme@shop", "acme2@shop", "acme"};
     assert_int_equal(tenancy_set(f, tenancy_tenant("acme"), true).code, 0);
     w.phase = ORLOP__SWAP__PHASE__FAILED;
     for (size_t i = 0; i < array_len(apps); i++) {

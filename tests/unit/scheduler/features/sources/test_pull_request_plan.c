@@ -23,7 +23,7 @@ struct example {
     uint64_t open[ITEMS_MAX];
     struct {
         uint64_t number;
-        char *state, *title;
+        const char *state, *title;
         bool by_user;
     } previews[ITEMS_MAX];
 };

@@ -57,7 +57,7 @@ static void test_status_urls(void **) {
     }
 }
 
-static int check(char *provider, char *token, char *repository, char *api) {
+static int check(const char *provider, const char *token, const char *repository, const char *api) {
     Orlop__SourceSettings m = ORLOP__SOURCE_SETTINGS__INIT;
     Orlop__SourceCredentials credentials = ORLOP__SOURCE_CREDENTIALS__INIT;
     m.status_provider = provider;
@@ -68,7 +68,7 @@ static int check(char *provider, char *token, char *repository, char *api) {
 }
 
 static void test_invalid_settings(void **) {
-    char *repository = "https://git.test/a/b";
+    const char *repository = "https://git.test/a/b";
     assert_int_equal(check("", "", "https://git.test/b", ""), 0);
     assert_int_equal(check("gitea", "t", repository, "https://[::1]:3000/api/v1"), 0);
     assert_int_equal(check("", "t", repository, ""), -EINVAL);
@@ -108,7 +108,8 @@ struct history {
     enum commit_release releases[RUNS];
 };
 
-static void add_run(struct history *h, char *commit, char *result, enum commit_release release) {
+static void add_run(struct history *h, const char *commit, const char *result,
+                    enum commit_release release) {
     const size_t i = h->source.n_runs++;
     h->commits[i].id = commit;
     h->runs[i] = (Orlop__SourceRun){

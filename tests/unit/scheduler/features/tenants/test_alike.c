@@ -132,7 +132,7 @@ static void test_a_swap_holds_the_same_services(void **state) {
     w.id = 1;
     w.app = "acme@shop";
     w.phase = ORLOP__SWAP__PHASE__STOPPING;
-    w.services = (char *[]){"db"};
+    w.services = (const char *[]){"db"};
     w.n_services = 1;
     assert_int_equal(snaps__set_swap(&f->state, &w), 0);
     assert_int_equal(tenancy_run_once(f, &s, "db").code, 0);

@@ -113,14 +113,14 @@ static void test_a_oneoff_is_one_container_of_a_service(void **state) {
     assert_int_equal(run(f, &s).code, 0);
 }
 
-static void remove_app(struct fixture *f, char *app) {
+static void remove_app(struct fixture *f, const char *app) {
     Orlop__AppRemoveRequest r = ORLOP__APP_REMOVE_REQUEST__INIT;
     r.request = tenancy_request(f);
     r.app = app;
     assert_string_equal(ask(f, ORLOP__ENTRY__WHAT_APP_REMOVE, &r).text, "");
 }
 
-static void delete_app(struct fixture *f, char *app) {
+static void delete_app(struct fixture *f, const char *app) {
     Orlop__EntryAppDelete e = ORLOP__ENTRY_APP_DELETE__INIT;
     e.app = app;
     assert_string_equal(ask(f, ORLOP__ENTRY__WHAT_APP_DELETE, &e).text, "");
@@ -193,7 +193,7 @@ static void test_a_change_in_place_gives_up_the_address_of_before(void **state) 
 
 /* --- others' ports --------------------------------------------------------------------------- */
 
-static void publish(struct shop *s, char *tenant, char *address) {
+static void publish(struct shop *s, const char *tenant, const char *address) {
     tenancy_shop_init(s, tenant);
     s->web.replicas = 1;
     s->web.ports = s->ports;
@@ -342,7 +342,7 @@ static void test_a_oneoff_is_not_started_by_anothers_name(void **state) {
     struct shop s;
     Orlop__OneOff of;
     Orlop__AppLifeRequest r = ORLOP__APP_LIFE_REQUEST__INIT;
-    char *name = "shop-web-1";
+    const char *name = "shop-web-1";
     tenancy_shop_init(&s, "acme");
     assert_int_equal(tenancy_up(f, &s).code, 0);
     make_oneoff(&s, &of);
@@ -395,7 +395,8 @@ static size_t rename_network(struct fixture *f, bool held) {
         Orlop__AppRunRequest once = ORLOP__APP_RUN_REQUEST__INIT;
         Orlop__Entry e = ORLOP__ENTRY__INIT;
         tenancy_shop_init(&s, "acme");
-        snprintf(s.network.name = name, sizeof name, "n%zu", n);
+        s.network.name = name;
+        snprintf(name, sizeof name, "n%zu", n);
         r.request = tenancy_request(f);
         r.app = &s.app;
         r.tenant = "acme";
@@ -405,7 +406,8 @@ static size_t rename_network(struct fixture *f, bool held) {
         if (!held) continue;
         make_oneoff(&s, &of);
         s.web.name = s.web.container_name = name;
-        snprintf(once.service = full, sizeof full, "acme@%s", name);
+        once.service = full;
+        snprintf(full, sizeof full, "acme@%s", name);
         once.request = tenancy_request(f);
         once.app = &s.app;
         assert_string_equal(ask(f, ORLOP__ENTRY__WHAT_APP_RUN, &once).text, "");
@@ -444,7 +446,8 @@ static void test_services_that_were_renamed_count_while_they_rest(void **state) 
     use_small_pools(f);
     tenancy_shop_init(&s, "acme");
     s.remove_orphans = true;
-    do snprintf(s.web.name = name, sizeof name, "s%zu", n);
+    s.web.name = name;
+    do snprintf(name, sizeof name, "s%zu", n);
     while (tenancy_up(f, &s).code == 0 && ++n < 200);
     assert_int_equal(n, 127);
 }
@@ -486,7 +489,8 @@ static void test_no_container_is_entered_that_sees_one_which_may_do_more(void **
 
     tenancy_shop_init(&side, "");
     side.app.name = side.network.name = "debug";
-    snprintf(side.web.pid_mode = mode, sizeof mode, "container:%s", task_container(harmless, id));
+    side.web.pid_mode = mode;
+    snprintf(mode, sizeof mode, "container:%s", task_container(harmless, id));
     assert_string_equal(tenancy_up(f, &side).text, "");
     struct task *debugger = tenancy_run_task(f, "debug", 1);
     assert_int_equal(enter(own, harmless), -EPERM);
@@ -529,7 +533,7 @@ static void test_runs_by_hand_have_a_share_of_the_memory(void **state) {
 
 static void test_constraints_are_few_and_short(void **state) {
     static char text[CHECK_TENANT_PLACEMENT + 16];
-    char *list[CHECK_TENANT_CONSTRAINTS + 1];
+    const char *list[CHECK_TENANT_CONSTRAINTS + 1];
     Orlop__Placement how = ORLOP__PLACEMENT__INIT;
     struct fixture *f = *state;
     struct shop s;
@@ -541,7 +545,8 @@ static void test_constraints_are_few_and_short(void **state) {
     assert_non_null(strstr(tenancy_up(f, &s).text, "33 constraints of one service"));
     how.n_constraints--;
     assert_int_equal(tenancy_up(f, &s).code, 0);
-    snprintf(list[0] = text, sizeof text, "node.id != %*s", CHECK_TENANT_PLACEMENT, "a");
+    list[0] = text;
+    snprintf(text, sizeof text, "node.id != %*s", CHECK_TENANT_PLACEMENT, "a");
     assert_non_null(strstr(tenancy_up(f, &s).text, "bytes of constraints and preferences"));
     s.app.tenant = "";
     assert_int_equal(tenancy_up(f, &s).code, 0);
@@ -579,7 +584,7 @@ static void plan_thrice(struct state *s, const char *app) {
 
 /* Its successors never run. */
 static void test_who_does_not_get_ready_holds_up_nobodys_drain(void **state) {
-    static char *const tenants[] = {"acme", ""}, *const apps[] = {"acme@shop", "shop"};
+    static const char *const tenants[] = {"acme", ""}, *const apps[] = {"acme@shop", "shop"};
     enum { REPLICAS = PLAN_MOVES_MAX + 1 };
     struct fixture *f = *state;
     Orlop__Inventory inv = ORLOP__INVENTORY__INIT;
@@ -624,7 +629,7 @@ static void test_the_label_limit_counts_the_result(void **state) {
         Orlop__KeyValue label = ORLOP__KEY_VALUE__INIT, *set[] = {&label, &label};
         Orlop__NodeLabelRequest r = ORLOP__NODE_LABEL_REQUEST__INIT;
         Orlop__Entry e = ORLOP__ENTRY__INIT, *entries[] = {&e};
-        char *remove = cases[i].remove;
+        const char *remove = cases[i].remove;
         label.key = cases[i].set, label.value = "w";
         r.request = made_request(), r.node = "n1";
         r.set = set, r.n_set = array_len(set), r.remove = &remove, r.n_remove = remove != NULL;

@@ -26,7 +26,8 @@ enum large { MEMORY, VOLUMES, WORDS };
 
 /* Four such replicas are within acme's limits, and 200 are not. */
 static void make_large(struct fixture *f, struct shop *s, enum large what) {
-    static char word[64 << 10], *command[] = {word};
+    static char word[64 << 10];
+    static const char *command[] = {word};
     Orlop__Tenant t = tenancy_tenant("acme");
     tenancy_shop_init(s, "acme");
     if (what == MEMORY) t.memory_bytes = 512 << 20;
@@ -124,7 +125,7 @@ static void test_down_never_forgets_a_clone(void **state) {
         assert_int_equal(removed_clones_put(&f->state, &m), 0);
     }
 
-    char *const owners[] = {"acme", ""};
+    const char *const owners[] = {"acme", ""};
     for (size_t i = 0; i < array_len(owners); i++) {
         tenancy_shop_init(&s, owners[i]);
         s.web.cloned_from = m.original;

@@ -346,7 +346,7 @@ static size_t count_placed(struct fixture *f) {
 
 /* Each update is let through: by a volume if T has a quota of disk, else as another service gives up a replica. */
 static void pile_up(struct fixture *f, Orlop__Tenant t) {
-    static char *const folders[] = {"/0", "/1", "/2", "/3", "/4"};
+    static const char *const folders[] = {"/0", "/1", "/2", "/3", "/4"};
     struct shop s, small;
     struct task *last = NULL;
     struct err why;
@@ -457,7 +457,8 @@ static void test_routes_times_replicas_are_limited(void **state) {
     struct fixture *f = *state;
     Orlop__Tenant t = tenancy_tenant("acme");
     Orlop__Route routes[32], *all[array_len(routes)];
-    char paths[array_len(routes)][8], *host = "shop.example.org";
+    char paths[array_len(routes)][8];
+    const char *host = "shop.example.org";
     const uint32_t most = QUOTA_ROUTED_MAX / array_len(routes);
     struct shop s;
     t.hosts = &host;
@@ -466,7 +467,8 @@ static void test_routes_times_replicas_are_limited(void **state) {
     tenancy_shop_init(&s, "acme");
     for (size_t i = 0; i < array_len(routes); i++) {
         orlop__route__init(all[i] = &routes[i]);
-        snprintf(routes[i].path = paths[i], sizeof paths[i], "/%zu", i);
+        routes[i].path = paths[i];
+        snprintf(paths[i], sizeof paths[i], "/%zu", i);
         routes[i].host = host;
         routes[i].port = 80;
     }

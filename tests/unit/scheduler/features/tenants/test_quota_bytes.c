@@ -53,7 +53,7 @@ static void test_manifests_leave_room_in_the_snapshot(void **state) {
 static void test_a_rename_is_a_revision_like_others(void **state) {
     struct fixture *f = *state;
     struct shop s;
-    char *name = "shop-web-1";
+    const char *name = "shop-web-1";
     Orlop__AppLifeRequest r = ORLOP__APP_LIFE_REQUEST__INIT;
     tenancy_open_shop(f, &s, "acme");
     s.web.replicas = 1;
@@ -172,14 +172,16 @@ static void test_a_definition_counts_for_each_mention(void **state) {
     state_app(&f->state, "acme@shop")->spec->arena.used = 2 * QUOTA_BYTES_TENANT - (250 << 10);
     for (size_t i = 0; i < MOUNTS; i++) {
         mounts[i] = *s.web.mounts[0];
-        snprintf(mounts[i].target = targets[i], sizeof targets[i], "/%zu", i);
+        mounts[i].target = targets[i];
+        snprintf(targets[i], sizeof targets[i], "/%zu", i);
         list[i] = &mounts[i];
     }
     s.web.mounts = list;
     s.web.n_mounts = MOUNTS;
     s.web.replicas = 0;
     label.key = "note";
-    memset(label.value = text, 'x', sizeof text - 1);
+    label.value = text;
+    memset(text, 'x', sizeof text - 1);
     s.volume.labels = &labels;
     s.volume.n_labels = 1;
     tenancy_expect(tenancy_up(f, &s), -EDQUOT, "of the schedulers' memory; at most 160");
@@ -217,7 +219,8 @@ static void test_nothing_is_kept_that_a_snapshot_may_not_have(void **state) {
     struct shop s;
     char name[500];
     tenancy_open_shop(f, &s, "acme");
-    snprintf(s.volume.name = name, sizeof name, "d{{%400s}}", ".Task.Slot");
+    s.volume.name = name;
+    snprintf(name, sizeof name, "d{{%400s}}", ".Task.Slot");
     struct err why = tenancy_up(f, &s);
     tenancy_expect_snapshot_opens(&f->state, &restored);
     state_fini(&restored);
@@ -230,7 +233,8 @@ static void test_nothing_is_kept_that_a_snapshot_may_not_have(void **state) {
     s.web.n_service_labels = 1;
     s.web.replicas = 0;
     label.key = "note";
-    memset(label.value = text, 'x', CHECK_APP_BYTES - 1);
+    label.value = text;
+    memset(text, 'x', CHECK_APP_BYTES - 1);
     text[2 * (size_t) CHECK_APP_BYTES - 1 - protobuf_c_message_get_packed_size(&s.app.base)] = 0;
     assert_int_equal(protobuf_c_message_get_packed_size(&s.app.base), CHECK_APP_BYTES);
     why = tenancy_up(f, &s);
@@ -249,7 +253,7 @@ static void test_snapshot_of_a_release_that_has_kept_it_opens(void **state) {
     assert_int_equal(tenancy_up(f, &s).code, 0);
     Orlop__App *app = state_app(&f->state, "acme@shop")->spec->app;
     snprintf(asked, sizeof asked, "d{{%400s}}", ".Task.Slot");
-    app->volumes[0]->name = (char *) (uintptr_t) tenant_full("acme", asked, kept);
+    app->volumes[0]->name = tenant_full("acme", asked, kept);
     tenancy_expect_snapshot_opens(&f->state, &restored);
     assert_string_equal(state_app(&restored, "acme@shop")->spec->app->volumes[0]->name, kept);
     state_fini(&restored);

@@ -26,7 +26,7 @@
 #include "scheduler/state/tables.h"
 #include "tenancy.h"
 
-static struct err make_secret(struct fixture *f, char *tenant_name, int number, size_t len) {
+static struct err make_secret(struct fixture *f, const char *tenant_name, int number, size_t len) {
     static uint8_t data[CHECK_CONTENT_BYTES];
     Orlop__StoredContent c = ORLOP__STORED_CONTENT__INIT;
     Orlop__ContentCreateRequest r = ORLOP__CONTENT_CREATE_REQUEST__INIT;
@@ -106,9 +106,8 @@ static void test_a_tenant_has_its_share_of_events(void **) {
 }
 
 static void test_a_plain_node_has_half_of_the_events(void **state) {
-    static char name[] = "plain";
     static struct state s = {.n_members = 1, .members = {{.node = "first"}}};
-    const struct node n = {.number = 2, .name = name, .state = &s};
+    const struct node n = {.number = 2, .name = "plain", .state = &s};
     struct events *e;
     (void) state;
     assert_int_equal(events_new(&e), 0);
@@ -185,7 +184,8 @@ static void test_a_tenant_has_its_share_of_services(void **state) {
     s.web.n_networks = s.app.n_networks = 0;
     for (unsigned i = 0; i < CHECK_SERVICES_MAX; i++) {
         *(list[i] = &all[i]) = s.web;
-        snprintf(all[i].name = names[i], sizeof names[i], "s%u", i);
+        all[i].name = names[i];
+        snprintf(names[i], sizeof names[i], "s%u", i);
     }
     s.app.name = app;
     s.app.services = list;
@@ -221,17 +221,19 @@ static void keep_text(void *ctx, const struct change *c) {
 }
 
 /* `up` and `down -v` of an app of TENANT with N volumes: PREFIX-1 and so on. */
-static void remove_volumes(struct fixture *f, char *tenant, const char *prefix, uint32_t n) {
+static void remove_volumes(struct fixture *f, const char *tenant, const char *prefix, uint32_t n) {
     char name[64], app[TENANT_FULL_MAX];
     struct shop s;
     Orlop__AppRemoveRequest remove = ORLOP__APP_REMOVE_REQUEST__INIT;
     Orlop__EntryAppDelete gone = ORLOP__ENTRY_APP_DELETE__INIT;
     Orlop__Entry e = ORLOP__ENTRY__INIT;
     tenancy_shop_init(&s, tenant);
-    snprintf(s.volume.name = name, sizeof name, "%s-{{.Task.Slot}}", prefix);
+    s.volume.name = name;
+    snprintf(name, sizeof name, "%s-{{.Task.Slot}}", prefix);
     s.web.replicas = n;
     assert_int_equal(tenancy_up(f, &s).code, 0);
-    (void) tenant_full(tenant, "shop", remove.app = gone.app = app);
+    remove.app = gone.app = app;
+    (void) tenant_full(tenant, "shop", app);
     remove.volumes = true;
     assert_int_equal(tenancy_ask(f, ORLOP__ENTRY__WHAT_APP_REMOVE, &remove).code, 0);
     e.what_case = ORLOP__ENTRY__WHAT_APP_DELETE;
@@ -357,7 +359,7 @@ static void test_events_of_a_tenants_networks_are_its_own(void **state) {
 }
 
 /* A write of the client NUMBER, which is refused when it is applied. */
-static void write_as(struct fixture *f, uint32_t number, char *app) {
+static void write_as(struct fixture *f, uint32_t number, const char *app) {
     memcpy(f->client + 4, &number, sizeof number);
     assert_int_equal(tenancy_scale(f, app, 1).code, -ENOENT);
 }
@@ -384,7 +386,7 @@ static void test_a_tenant_pushes_out_no_clients_of_others(void **state) {
 }
 
 /* As if the client NUMBER had been answered at length. */
-static const struct client *answered(struct fixture *f, uint32_t number, char *app) {
+static const struct client *answered(struct fixture *f, uint32_t number, const char *app) {
     write_as(f, number, app);
     struct client *c = list_entry(f->state.clients_by_age.prev, struct client, age);
     c->error = 0;
@@ -449,7 +451,8 @@ static void mount_often(struct fixture *f, struct shop *s, size_t n) {
     tenancy_shop_init(s, "acme");
     for (size_t i = 0; i < n; i++) {
         *(list[i] = &mounts[i]) = s->mount;
-        snprintf(mounts[i].target = targets[i], sizeof targets[i], "/v%zu", i);
+        mounts[i].target = targets[i];
+        snprintf(targets[i], sizeof targets[i], "/v%zu", i);
     }
     s->web.mounts = list;
     s->web.n_mounts = n;

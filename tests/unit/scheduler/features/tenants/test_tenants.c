@@ -31,7 +31,7 @@ static void test_the_same_names_stand_beside_each_other(void **state) {
     assert_int_equal(tenancy_set(f, tenancy_tenant("globex"), true).code, 0);
     assert_int_equal(tenancy_set(f, tenancy_tenant("acme"), true).code, -EEXIST);
     assert_int_equal(tenancy_set(f, tenancy_tenant("nobody"), false).code, -ENOENT);
-    char *const all[] = {"", "acme", "globex"};
+    const char *const all[] = {"", "acme", "globex"};
     for (size_t i = 0; i < array_len(all); i++) {
         tenancy_shop_init(&s, all[i]);
         assert_int_equal(tenancy_up(f, &s).code, 0);
@@ -135,7 +135,7 @@ static void test_what_is_anothers_is_not_there(void **state) {
         assert_null(names_find_task(now, elsewhere[i], "shop-web-1"));
         assert_null(names_find_task(now, elsewhere[i], "acme@shop-web-1"));
         struct names names;
-        assert_int_equal(names_init(&names, &t->id, 1), 0);
+        assert_int_equal(names_init(&names, (const char *[]){t->id}, 1), 0);
         assert_false(names_match(now, elsewhere[i], &names, t));
         names_fini(&names);
         assert_false(names_app(elsewhere[i], "acme@shop"));
@@ -168,7 +168,7 @@ static void test_isolation_is_the_tenants(void **state) {
     assert_string_equal(s.web.isolation, "container");
 }
 
-static void add_node(struct fixture *f, char *name, bool user_namespaces) {
+static void add_node(struct fixture *f, const char *name, bool user_namespaces) {
     Orlop__Inventory inventory = ORLOP__INVENTORY__INIT;
     Orlop__EntryNodeRegister node = ORLOP__ENTRY_NODE_REGISTER__INIT;
     Orlop__Entry e = ORLOP__ENTRY__INIT;
@@ -183,7 +183,7 @@ static void add_node(struct fixture *f, char *name, bool user_namespaces) {
     assert_int_equal(tenancy_apply_one(f, &e).code, 0);
 }
 
-static int set_userns(struct fixture *f, char *name, char *setting) {
+static int set_userns(struct fixture *f, const char *name, const char *setting) {
     Orlop__Tenant t = tenancy_tenant(name);
     Orlop__TenantSetRequest r = ORLOP__TENANT_SET_REQUEST__INIT;
     t.userns = setting;
@@ -227,7 +227,7 @@ static void test_images_are_pinned(void **) {
     tenancy_shop_init(&s, "acme");
     assert_int_equal(tenants_check_images_pinned(&s.app, NULL, 0, &why), -EPERM);
     assert_non_null(strstr(why.text, "must pin image image:1 by digest"));
-    char *const only[] = {"db"};
+    const char *const only[] = {"db"};
     assert_int_equal(tenants_check_images_pinned(&s.app, only, 1, &why),
                      0); /* the others stay as they are */
     s.web.image_digest = "sha256:1";
@@ -238,7 +238,7 @@ static void test_images_are_pinned(void **) {
     assert_int_equal(tenants_check_images_pinned(&s.app, NULL, 0, &why), 0);
 }
 
-static struct err run(struct fixture *f, struct shop *s, char *service) {
+static struct err run(struct fixture *f, struct shop *s, const char *service) {
     Orlop__AppRunRequest r = ORLOP__APP_RUN_REQUEST__INIT;
     Orlop__Entry e = ORLOP__ENTRY__INIT;
     r.request = tenancy_request(f);
@@ -257,7 +257,7 @@ static void test_a_oneoff_is_its_tenants(void **state) {
     t.tasks = 3;
     t.memory_bytes = 256 << 20;
     assert_int_equal(tenancy_set(f, t, true).code, 0);
-    char *const all[] = {"", "acme"};
+    const char *const all[] = {"", "acme"};
     for (size_t i = 0; i < array_len(all); i++) {
         tenancy_shop_init(&s, all[i]);
         assert_int_equal(tenancy_up(f, &s).code, 0);
@@ -298,13 +298,13 @@ static void test_a_oneoff_is_its_tenants(void **state) {
 static void test_who_may_only_look_sees_no_arguments(void **state) {
     struct fixture *f = *state;
     struct shop s;
-    char command[] = "serve --password x";
+    const char command[] = "serve --password x";
     tenancy_shop_init(&s, "");
     assert_int_equal(tenancy_up(f, &s).code, 0);
     struct task *t = tenancy_run_task(f, "shop", 1);
     Orlop__TaskStatus said;
     task_export_status(t, &said);
-    said.command = (char *) (uintptr_t) command;
+    said.command = command;
     assert_int_equal(task__set_status(t, &said), 0);
     for (int blank = 0; blank < 2; blank++) {
         struct describe d = {.s = &f->state, .without_values = blank};

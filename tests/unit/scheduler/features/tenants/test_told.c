@@ -19,7 +19,7 @@
 
 /* --- what nodes are told --------------------------------------------------------------------- */
 
-static int admit_scale(char *app, uint32_t replicas, struct err *why) {
+static int admit_scale(const char *app, uint32_t replicas, struct err *why) {
     Orlop__AppScaleRequest r = ORLOP__APP_SCALE_REQUEST__INIT;
     Orlop__ScaleTo one = ORLOP__SCALE_TO__INIT, *list = &one;
     one.service = "web";
@@ -109,10 +109,10 @@ static struct node *make_cluster(int nodes) {
     return state_node(&state, "n0");
 }
 
-static void make_on_n0(struct large *l, char *tenant, char *name, uint32_t replicas,
+static void make_on_n0(struct large *l, const char *tenant, const char *name, uint32_t replicas,
                        size_t configs) {
     static Orlop__Placement placement = ORLOP__PLACEMENT__INIT;
-    static char *constraint = "node.id == n0";
+    static const char *constraint = "node.id == n0";
     placement.constraints = &constraint;
     placement.n_constraints = 1;
     make_large(l, name, replicas, configs);
@@ -190,15 +190,18 @@ static void test_tenants_leave_room_on_each_node(void **) {
 /* They are kept for their logs, each with its definition. */
 static void test_a_tenants_ended_containers_do_not_overwhelm_a_node(void **) {
     static struct large a;
-    static char *names[] = {"a", "b", "c", "d"}, *images[] = {"image:1", "image:2", "image:3"};
+    static const char *names[] = {"a", "b", "c", "d"},
+                      *images[] = {"image:1", "image:2", "image:3"};
     static char text[968], keys[LINKS][16];
     const struct node *n = make_cluster(1);
     memset(text, 'a', sizeof text - 1);
     for (size_t i = 0; i < array_len(names) * array_len(images); i++) {
         make_on_n0(&a, "acme", names[i / array_len(images)], 9, 0);
         add_links(&a, 0, text);
-        for (size_t k = 0; k < LINKS; k++)
-            snprintf(a.links[k].key = keys[k], sizeof *keys, "l%zu", k);
+        for (size_t k = 0; k < LINKS; k++) {
+            a.links[k].key = keys[k];
+            snprintf(keys[k], sizeof *keys, "l%zu", k);
+        }
         a.web.image = images[i % array_len(images)];
         a.web.labels = a.link_list;
         a.web.n_labels = a.web.image == images[2] ? 0 : LINKS;
@@ -301,7 +304,10 @@ static uint32_t place_all(const char *app) {
 static void annotate(struct large *l) {
     static char text[968], keys[LINKS][16];
     add_links(l, 0, memset(text, 'a', sizeof text - 1));
-    for (size_t k = 0; k < LINKS; k++) snprintf(l->links[k].key = keys[k], sizeof *keys, "l%zu", k);
+    for (size_t k = 0; k < LINKS; k++) {
+        l->links[k].key = keys[k];
+        snprintf(keys[k], sizeof *keys, "l%zu", k);
+    }
     l->web.annotations = l->link_list;
     l->web.n_annotations = LINKS;
     l->web.n_external_links = 0;
@@ -334,7 +340,9 @@ static void test_a_tenants_copies_do_not_overwhelm_a_node(void **) {
 /* Each alias that is the old name becomes the new one. */
 static void test_a_tenants_longer_names_do_not_overwhelm_a_node(void **) {
     static struct large a;
-    static char *aliases[LIMIT_LIST], *old = "c", name[201];
+    static const char *aliases[LIMIT_LIST];
+    static const char *old = "c";
+    static char name[201];
     Orlop__AppLifeRequest r = ORLOP__APP_LIFE_REQUEST__INIT;
     make_cluster(5);
     make_on_n0(&a, "acme", "b", 1, 0);
@@ -379,7 +387,8 @@ static void test_a_tenants_placeholders_do_not_overwhelm_a_node(void **) {
         orlop__mount__init(list[i] = &mounts[i]);
         mounts[i].kind = ORLOP__MOUNT__KIND__VOLUME;
         mounts[i].source = v.key;
-        snprintf(mounts[i].target = targets[i], sizeof *targets, "/%zu", i);
+        mounts[i].target = targets[i];
+        snprintf(targets[i], sizeof *targets, "/%zu", i);
     }
     a.web.name = memset(service, 's', sizeof service - 1);
     a.web.mounts = list;
@@ -402,7 +411,7 @@ static void test_a_tenant_piles_up_nothing_that_is_being_removed(void **) {
         assert_int_equal(create(&a, false), i < 2 * QUOTA_APPS_MAX ? 0 : -EDQUOT);
         Orlop__RequestId id = request();
         r.request = &id;
-        r.app = (char *) (uintptr_t) tenant_full("acme", name, full);
+        r.app = tenant_full("acme", name, full);
         (void) apply_one(ORLOP__ENTRY__WHAT_APP_REMOVE, &r);
     }
 

@@ -29,7 +29,7 @@ static Orlop__Tenant untrusted(void) {
     return t;
 }
 
-static void set_node(struct node *n, uint32_t rules, char *microvms) {
+static void set_node(struct node *n, uint32_t rules, const char *microvms) {
     Orlop__Inventory inventory = ORLOP__INVENTORY__INIT;
     inventory.rules = rules;
     inventory.microvms = microvms;

@@ -225,8 +225,10 @@ static void test_placeholders_count_while_an_update_may_go_back_to_them(void **s
     f->state.rules =
         RULES_STORED_RELEASE - 1; /* in later versions, all services return to one release */
     make_big(f);
-    for (unsigned i = 0; i < EACH; i++)
-        snprintf(big.volumes[i].name = names[i], sizeof names[i], "{{.Service.Name}}-%u", i);
+    for (unsigned i = 0; i < EACH; i++) {
+        big.volumes[i].name = names[i];
+        snprintf(names[i], sizeof names[i], "{{.Service.Name}}-%u", i);
+    }
     for (size_t i = 0; i < SERVICES; i++) big.services[i].n_mounts = 0;
     for (size_t i = 0; i < FIT; i++) {
         big.services[i].n_mounts = EACH;
@@ -281,7 +283,8 @@ static void up_chain(struct fixture *f) {
     s->web.n_networks = s->app.n_networks = s->web.n_mounts = 0;
     for (unsigned i = 0; i < CHAIN; i++) {
         *(list[i] = &services[i]) = s->web;
-        snprintf(services[i].name = names[i], sizeof names[i], "s%u", i);
+        services[i].name = names[i];
+        snprintf(names[i], sizeof names[i], "s%u", i);
         services[i].replicas = i == CHAIN - 1;
         orlop__dependency__init(need_list[i] = &needs[i]);
         needs[i].service = names[i];
@@ -327,7 +330,8 @@ static Orlop__Service *make_many(struct fixture *f) {
     s->web.replicas = 1;
     for (unsigned i = 0; i < CHAIN; i++) {
         *(list[i] = &services[i]) = s->web;
-        snprintf(services[i].name = names[i], sizeof names[i], "s%u", i);
+        services[i].name = names[i];
+        snprintf(names[i], sizeof names[i], "s%u", i);
     }
     s->app.services = list;
     s->app.n_services = CHAIN;
@@ -345,8 +349,10 @@ static void test_a_run_does_not_try_each_name_that_is_taken(void **state) {
     daily.keep = 1;
     services[0].schedule = &daily;
     services[0].replicas = 0;
-    for (unsigned i = 1; i < CHAIN; i++)
-        snprintf(services[i].container_name = names[i], sizeof names[i], "shop-s0-run-%u", i);
+    for (unsigned i = 1; i < CHAIN; i++) {
+        services[i].container_name = names[i];
+        snprintf(names[i], sizeof names[i], "shop-s0-run-%u", i);
+    }
     assert_string_equal(tenancy_up(f, &big.shop).text, "");
     for (unsigned i = 1; i < CHAIN; i++)
         tenancy_run_task_of(f, state_service(&f->state, "acme@shop", services[i].name), 1);
@@ -383,7 +389,7 @@ static void test_who_shares_a_namespace_is_not_looked_for_on_each_node(void **st
     Orlop__Service *services = make_many(f);
     Orlop__Dependency needs[CHAIN], *list[CHAIN];
     Orlop__Placement nowhere = ORLOP__PLACEMENT__INIT;
-    nowhere.constraints = (char *[]){"node.id == none"};
+    nowhere.constraints = (const char *[]){"node.id == none"};
     nowhere.n_constraints = 1;
     for (unsigned i = 1; i < CHAIN; i += 2) {
         orlop__dependency__init(list[i] = &needs[i]);
@@ -447,7 +453,7 @@ static void test_few_share_the_namespaces_of_one(void **state) {
     struct fixture *f = *state;
     Orlop__Service *services = make_many(f);
     Orlop__Placement how = ORLOP__PLACEMENT__INIT;
-    char *constraints[CHECK_TENANT_CONSTRAINTS];
+    const char *constraints[CHECK_TENANT_CONSTRAINTS];
     for (size_t i = 1; i < CHAIN; i++) {
         need(&services[i], services, 1);
         *(i % 2 ? &services[i].network_of : &services[i].ipc_of) = services[0].name;
@@ -521,7 +527,7 @@ static void test_an_update_counts_dependencies_once_for_all_that_are_unhealthy(v
 static void test_a_snapshot_does_not_go_through_its_services_for_each_mount(void **state) {
     struct fixture *f = *state;
     Orlop__Service *services = make_many(f);
-    char *names[CHAIN - 1];
+    const char *names[CHAIN - 1];
     struct choice c;
     for (size_t i = 0; i < array_len(names); i++) names[i] = services[i].name;
     big.shop.mount.source = "";
@@ -543,7 +549,8 @@ static void test_services_without_copies_are_not_looked_for_each_second(void **s
     Orlop__Service *services = make_many(f);
     Orlop__SnapshotPolicy policy = ORLOP__SNAPSHOT_POLICY__INIT;
     Orlop__Snap m = ORLOP__SNAP__INIT;
-    char *names[CHAIN - 1], digest[SNAPS_DIGEST_MAX];
+    const char *names[CHAIN - 1];
+    char digest[SNAPS_DIGEST_MAX];
     for (size_t i = 0; i < array_len(names); i++) {
         names[i] = services[i].name;
         services[i].snapshot = &policy;
@@ -597,14 +604,16 @@ static void test_no_task_is_held_against_each_length_of_an_id(void **state) {
     struct fixture *f = *state;
     struct shop s;
     struct names names;
-    char ids[50][STATE_CONTAINER_MAX], *said[array_len(ids)];
+    char ids[50][STATE_CONTAINER_MAX];
+    const char *said[array_len(ids)];
     assert_int_equal(tenancy_set(f, tenancy_tenant("acme"), true).code, 0);
     tenancy_shop_init(&s, "acme");
     assert_int_equal(tenancy_up(f, &s).code, 0);
     struct service *web = state_service(&f->state, "acme@shop", "web");
     const struct task *meant = add_task_to(web, 1), *other = add_task_to(web, 2);
     for (size_t i = 0; i < array_len(ids); i++) {
-        task_container(meant, said[i] = ids[i]);
+        said[i] = ids[i];
+        task_container(meant, ids[i]);
         ids[i][13 + i] = '\0';
     }
     assert_int_equal(names_init(&names, said, array_len(said)), 0);
@@ -624,9 +633,9 @@ static void test_an_import_asks_each_node_once(void **state) {
     Orlop__Snap snap = ORLOP__SNAP__INIT;
     Orlop__EntrySnapAdd e = ORLOP__ENTRY_SNAP_ADD__INIT;
     struct arena a;
-    char *node;
-    here.constraints = (char *[]){"node.id == node"};
-    nowhere.constraints = (char *[]){"node.id == none"};
+    const char *node;
+    here.constraints = (const char *[]){"node.id == node"};
+    nowhere.constraints = (const char *[]){"node.id == none"};
     here.n_constraints = nowhere.n_constraints = 1;
     for (size_t i = 0; i < CHAIN; i++) services[i].placement = i < CHAIN - 1 ? &here : &nowhere;
     services[0].replicas = CHAIN;
@@ -708,7 +717,7 @@ static void test_nodes_are_not_asked_for_each_dependency_on_a_global_service(voi
     Orlop__Placement nowhere = ORLOP__PLACEMENT__INIT;
     struct plan p;
     add_nodes(f, NODES);
-    nowhere.constraints = (char *[]){"node.id == none"};
+    nowhere.constraints = (const char *[]){"node.id == none"};
     nowhere.n_constraints = 1;
     services[0].mode = ORLOP__SERVICE__MODE__GLOBAL;
     services[0].placement = &nowhere;
@@ -726,7 +735,8 @@ static void test_nodes_are_not_asked_for_each_dependency_on_a_global_service(voi
 
 static void test_aux_addresses_are_not_read_for_each_address(void **state) {
     enum { AUX = 64, FIRST = 32, HOSTS = 256 - 3 };
-    static char texts[AUX][STR_IPV4_MAX], *aux[AUX];
+    static char texts[AUX][STR_IPV4_MAX];
+    static const char *aux[AUX];
     struct fixture *f = *state;
     struct shop s;
     struct plan p;
@@ -735,8 +745,10 @@ static void test_aux_addresses_are_not_read_for_each_address(void **state) {
     add_nodes(f, 2);
     assert_int_equal(tenancy_set(f, tenancy_tenant("acme"), true).code, 0);
     tenancy_shop_init(&s, "acme");
-    for (int i = 0; i < AUX; i++)
-        snprintf(aux[i] = texts[i], STR_IPV4_MAX, "10.80.0.%d", FIRST + i);
+    for (int i = 0; i < AUX; i++) {
+        aux[i] = texts[i];
+        snprintf(texts[i], STR_IPV4_MAX, "10.80.0.%d", FIRST + i);
+    }
     s.network.subnet = "10.80.0.0/24";
     s.network.aux_addresses = aux;
     s.network.n_aux_addresses = AUX;

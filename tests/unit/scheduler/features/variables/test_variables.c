@@ -17,14 +17,14 @@
 
 static char large[VARIABLE_FILE_MAX + 2];
 
-static Orlop__Variable variable(char *name, char *value) {
+static Orlop__Variable variable(const char *name, const char *value) {
     Orlop__Variable v = ORLOP__VARIABLE__INIT;
     v.name = name;
     v.value = value;
     return v;
 }
 
-static Orlop__Variable file(char *path, size_t len) {
+static Orlop__Variable file(const char *path, size_t len) {
     Orlop__Variable v = variable(path, "");
     v.file = true;
     v.data = (ProtobufCBinaryData){len, (uint8_t *) large};
@@ -32,7 +32,7 @@ static Orlop__Variable file(char *path, size_t len) {
 }
 
 /* Either of SET and REMOVE may have no name. */
-static struct err change(struct fixture *f, char *app, Orlop__Variable set,
+static struct err change(struct fixture *f, const char *app, Orlop__Variable set,
                          Orlop__Variable remove) {
     Orlop__VariableChangeRequest r = ORLOP__VARIABLE_CHANGE_REQUEST__INIT;
     r.app = app;
@@ -44,7 +44,7 @@ static struct err change(struct fixture *f, char *app, Orlop__Variable set,
     return tenancy_ask(f, ORLOP__ENTRY__WHAT_VARIABLE_CHANGE, &r);
 }
 
-static struct err set(struct fixture *f, char *app, Orlop__Variable v) {
+static struct err set(struct fixture *f, const char *app, Orlop__Variable v) {
     return change(f, app, v, variable(NULL, ""));
 }
 
@@ -85,7 +85,8 @@ static void test_changes(void **state) {
 }
 
 static void test_invalid_input(void **state) {
-    static char *const paths[] = {"", ".", "./a", "a//b", "a/../b", "a/", "/../a", "..", "a\nb"};
+    static const char *const paths[] = {"",   ".",     "./a", "a//b", "a/../b",
+                                        "a/", "/../a", "..",  "a\nb"};
     struct fixture *f = *state;
     for (size_t i = 0; i < array_len(paths); i++)
         tenancy_expect(set(f, "shop", file(paths[i], 1)), -EINVAL, "path");
@@ -147,7 +148,7 @@ static void test_tenants_and_cluster_limits(void **state) {
     assert_non_null(variables_find(&f->state, "t1@app0"));
 }
 
-static struct err change_key(struct fixture *f, char *action) {
+static struct err change_key(struct fixture *f, const char *action) {
     static uint8_t salt[AGE_KEY_SALT_LEN];
     Orlop__SourceKeyChangeRequest r = ORLOP__SOURCE_KEY_CHANGE_REQUEST__INIT;
     salt[0]++;

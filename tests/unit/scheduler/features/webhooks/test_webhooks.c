@@ -13,7 +13,7 @@
 #include "scheduler/features/webhooks/state/webhooks.h"
 #include "scheduler/state/persist/state_codec.h"
 
-static Orlop__StoredWebhook webhook(char *name) {
+static Orlop__StoredWebhook webhook(const char *name) {
     Orlop__StoredWebhook m = ORLOP__STORED_WEBHOOK__INIT;
     m.name = name;
     m.url = "https://user:word@hooks.example.org:8443/a@b";
@@ -53,7 +53,7 @@ static void test_filters_and_the_host(void **) {
     assert_int_equal(len, strlen("hooks.example.org:8443"));
     assert_memory_equal(host, "hooks.example.org:8443", (size_t) len);
     assert_true(webhooks_wants(&m, "node.down", "") && webhooks_wants(&m, "app.run", "acme@shop"));
-    m.kinds = (char *[]){"task.*", "node.down"};
+    m.kinds = (const char *[]){"task.*", "node.down"};
     m.n_kinds = 2;
     assert_true(webhooks_wants(&m, "node.down", "") && webhooks_wants(&m, "task.oom", "shop"));
     assert_false(webhooks_wants(&m, "node.downs", ""));
