@@ -89,20 +89,15 @@ static void job_free(struct images_call *call) {
 
 void agent_images__fill_info(Orlop__ImageInfo *m, const struct image_info *i, bool in_use) {
     static char empty[] = "";
-    union {
-        const char *in;
-        char *out;
-    } digest = {i->digest}, arch = {i->arch}, os = {i->os},
-      platforms = {i->platforms}; /* protobuf-c has no const */
     orlop__image_info__init(m);
-    m->digest = digest.out;
+    m->digest = i->digest;
     m->names = i->names.v;
     m->n_names = i->names.n;
     m->size_bytes = i->size_bytes;
     m->created_unix_ms = i->created_unix_ms;
-    m->arch = arch.out;
-    m->os = os.out;
-    m->platforms = platforms.out;
+    m->arch = i->arch;
+    m->os = i->os;
+    m->platforms = i->platforms;
     m->all_platforms = i->all_platforms;
     m->layers = i->layers.v;
     m->n_layers = i->layers.n;

@@ -303,12 +303,8 @@ static void request_source(struct source *s) {
     static const struct bus_stream_ops ops = {.data = on_source_response,
                                               .closed = on_source_request_closed};
     Orlop__ImageWanted m = ORLOP__IMAGE_WANTED__INIT;
-    union {
-        const char *in;
-        char *out;
-    } node = {s->owner->self.node}; /* protobuf-c has no const */
     m.digest = s->digest;
-    m.node = node.out;
+    m.node = s->owner->self.node;
     m.not_from = s->name;
     s->answered = false;
     int r = bus_request_pb(s->scheduler, ORLOP__IMAGES_METHOD__IMAGE_SOURCE, &m.base, &ops, s,
