@@ -9,6 +9,7 @@
 #include "agent/core/job_thread.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "proto/base/timer.h"
 #include "proto/model/fair_share.h"
 #include "runtime/image/limits.h"
@@ -151,11 +152,7 @@ static void run_pull_thread(void *ctx) {
 
 /* Keeps credentials out of freed memory. */
 static void wipe_string(const char *s) {
-    union {
-        const char *in;
-        char *out;
-    } own = {.in = s};
-    if (s) explicit_bzero(own.out, strlen(s));
+    if (s) explicit_bzero(str_writable(s), strlen(s));
 }
 
 static void pull_free(struct pull *p) {

@@ -199,8 +199,7 @@ static const struct log_socket_ops socket_ops = {
 static bool expect_host(SSL *ssl, const char *host) {
     if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), host) == 1) return true;
     SSL_set_hostflags(ssl, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
-    return SSL_set1_host(ssl, host) == 1 &&
-           SSL_set_tlsext_host_name(ssl, (char *) (uintptr_t) host) == 1;
+    return SSL_set1_host(ssl, host) == 1 && SSL_set_tlsext_host_name(ssl, str_writable(host)) == 1;
 }
 
 static bool create_ssl(struct log_tls *t, SSL_CTX *context, const char *host) {

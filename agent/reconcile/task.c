@@ -94,14 +94,6 @@ Orlop__TaskState task_wire_state(const struct task *t) {
     return ORLOP__TASK_STATE__TASK_STATE_UNSET;
 }
 
-static char *borrow(const char *s) {
-    union {
-        const char *in;
-        char *out;
-    } u = {.in = s};
-    return u.out;
-}
-
 static void add_port(struct task_ports *p, uint32_t port) {
     for (uint32_t i = 0; i < p->n_silent; i++)
         if (p->silent[i] == port) return;
@@ -123,7 +115,7 @@ void task_published_ports(const struct task *t, struct task_ports *ret) {
 
 void task_status(const struct task *t, Orlop__TaskStatus *s) {
     orlop__task_status__init(s);
-    s->task = borrow(t->id);
+    s->task = t->id;
     s->boot = t->boot;
     s->attempt = t->attempt;
     s->state = task_wire_state(t);
@@ -132,7 +124,7 @@ void task_status(const struct task *t, Orlop__TaskStatus *s) {
     s->exit_code = t->run.exit_code;
     s->signal = t->run.signal;
     s->oom = t->run.oom;
-    s->reason = borrow(t->reason);
+    s->reason = t->reason;
     s->gone = t->state == TASK_GONE || t->state == TASK_DELETING;
     s->started_unix_ms = t->run.started_unix_ms;
     s->ended_unix_ms = t->run.ended_unix_ms;
@@ -141,9 +133,9 @@ void task_status(const struct task *t, Orlop__TaskStatus *s) {
     s->failures = t->failures;
     s->setup_blocked = t->run.setup_blocked && s->state == ORLOP__TASK_STATE__PREPARING;
     s->paused = t->run.paused;
-    s->health_output = borrow(t->run.health_output);
-    s->command = borrow(t->command);
-    s->last_end = borrow(t->run.last.how);
+    s->health_output = t->run.health_output;
+    s->command = t->command;
+    s->last_end = t->run.last.how;
     s->last_exit_known = t->run.last.exit_known;
     s->late_crashes = t->run.last.late_crashes;
     s->last_exit_code = t->run.last.exit_code;

@@ -94,7 +94,7 @@ static int parse_list(struct cli *cli, const struct list_command *verb, int argc
     if (r) return r;
     if (o->all_tenants && (o->quiet || cli->tenant || cli->project.name))
         return args_error(verb->usage, "--all-tenants conflicts with -q, -p and --tenant");
-    if (verb->app && cli->project.name) *verb->app = (char *) (uintptr_t) cli->project.name;
+    if (verb->app && cli->project.name) *verb->app = cli->project.name;
     if (verb->filter) r = verb->filter(verb->usage, &o->filter_texts, NULL);
     for (size_t i = 0; i < o->filter_texts.n && !r && !verb->filter; i++)
         r = add_filter(verb->usage, &o->filters, o->filter_texts.v[i]);

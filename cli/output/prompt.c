@@ -104,7 +104,7 @@ static int read_piped_token(char **ret) {
 int prompt_token(const char *given, char **ret) {
     if (!str_eq(given, "-")) {
         *ret = need(mem_strdup(given));
-        memset((char *) (uintptr_t) given, 'x', strlen(given));
+        memset(str_writable(given), 'x', strlen(given));
         return 0;
     }
     int r =

@@ -105,8 +105,7 @@ static bool read_version(const struct host_program *p, const char *path,
                          char ret[static HOST_PROGRAM_VERSION_MAX]) {
     enum { TIMEOUT_MS = 20000, EXIT_CANNOT_EXECUTE = 126, EXIT_NOT_FOUND = 127 };
     char output[1024];
-    const char *argv[] = {(char *) (uintptr_t) path, (char *) (uintptr_t) p->version_argument,
-                          NULL};
+    const char *argv[] = {path, p->version_argument, NULL};
     *ret = 0;
     if (!*p->version_argument) {
         read_library_version(path, ret);

@@ -17,6 +17,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "proto/base/vec.h"
 #include "runtime/image/alias.h"
 #include "runtime/image/blob_list.h"
@@ -353,7 +354,7 @@ static int build_index_entries(const struct pull *p, const struct fetch_image *i
     bool own = is_own_platform(i->platform);
     if (!alias) return -ENOMEM;
     if (own) r = image__index_add(ret, f->hex, f->n, p->manifest.type, alias);
-    struct image_entry from = {.name = own ? alias : (char *) (uintptr_t) name};
+    struct image_entry from = {.name = own ? alias : str_writable(name)};
     memcpy(from.platforms, f->platforms, sizeof from.platforms);
     if (r == 0) image__index_mark(ret, &from);
     if (r == 0) record_multi_platform_index(p, f, ret);

@@ -39,22 +39,13 @@ void keeper__send_done(struct peer *p, uint64_t id) {
     keeper__send(p, &m, -1);
 }
 
-/* protobuf-c's strings are not const; packing does not change them. */
-static char *unconst(const char *s) {
-    union {
-        const char *in;
-        char *out;
-    } u = {.in = s};
-    return u.out;
-}
-
 void keeper__send_failed(struct peer *p, uint64_t id, int error, const char *phase,
                          const char *text) {
     Orlop__KeeperMessage m = ORLOP__KEEPER_MESSAGE__INIT;
     Orlop__KeeperFailure f = ORLOP__KEEPER_FAILURE__INIT;
     f.error = error < 0 ? -error : error;
-    f.phase = unconst(phase);
-    f.text = unconst(text);
+    f.phase = phase;
+    f.text = text;
     m.id = id;
     m.what_case = ORLOP__KEEPER_MESSAGE__WHAT_FAILED;
     m.failed = &f;
@@ -67,7 +58,7 @@ void keeper__send_all(struct keeper *k, Orlop__KeeperMessage *m) {
 
 void keeper__entry(const struct attempt *a, Orlop__SandboxEntry *ret) {
     Orlop__SandboxEntry e = ORLOP__SANDBOX_ENTRY__INIT;
-    e.task = unconst(a->start.task);
+    e.task = a->start.task;
     e.boot = a->start.boot;
     e.attempt = a->start.attempt;
     e.pid = a->start.pid;
@@ -87,7 +78,7 @@ void keeper__entry(const struct attempt *a, Orlop__SandboxEntry *ret) {
 /* A task that was closed before it ever started has no attempt: boot and attempt are 0 then. */
 static void closed_entry(const struct task *t, Orlop__SandboxEntry *ret) {
     Orlop__SandboxEntry e = ORLOP__SANDBOX_ENTRY__INIT;
-    e.task = unconst(t->id);
+    e.task = t->id;
     e.ended = true;
     e.closed = true;
     *ret = e;

@@ -15,6 +15,7 @@
 #include "proto/base/buf.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "proto/platform/helper.h"
 
 enum { RESPONSE_MAX = 64 << 20, TIMEOUT_S = 300 };
@@ -70,7 +71,7 @@ static int start_helper(struct nft *nft, struct err *err) {
 /* One write where it fits, so that the helper wakes up once. */
 static int send_request(int fd, enum nft_mode mode, const char *text) {
     char first = (char) mode;
-    struct iovec parts[] = {{&first, 1}, {(char *) (uintptr_t) text, strlen(text) + 1}};
+    struct iovec parts[] = {{&first, 1}, {str_writable(text), strlen(text) + 1}};
     while (parts[1].iov_len > 0) {
         ssize_t n = sendmsg(fd, &(struct msghdr){.msg_iov = parts, .msg_iovlen = 2}, MSG_NOSIGNAL);
         if (n < 0 && errno == EINTR) continue;

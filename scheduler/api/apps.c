@@ -239,13 +239,13 @@ void api__app_apply(struct sched *s, struct bus_stream *stream, const ProtobufCM
     if (a) order_lists_like_old_manifest(&r, a->spec->app);
     /* A source runs on whichever node leads, and the app's host paths must not follow it, nor a rollback. */
     const bool keeps_origin = r.restricted || r.commit || r.rollback_to;
-    r.origin = (char *) (uintptr_t) (here && !keeps_origin ? here : nowhere);
+    r.origin = here && !keeps_origin ? here : nowhere;
     api__propose_app_apply(s, stream, &r, answer_with_warnings);
 }
 
 void api__app_run(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     Orlop__AppRunRequest r = *(const Orlop__AppRunRequest *) (const void *) req;
-    const char *const only[] = {(char *) (uintptr_t) tenant_bare(r.service)};
+    const char *const only[] = {tenant_bare(r.service)};
     struct err why = {0};
     Orlop__App app;
     SCOPED_ARENA(arena, SPEC_BUDGET_BYTES);
@@ -284,12 +284,12 @@ Orlop__AppSummary *api__app_summary(struct describe *d, const struct app *a) {
     Orlop__AppSummary *m = arena_alloc(&d->arena, sizeof *m);
     if (!m) return NULL;
     orlop__app_summary__init(m);
-    m->name = (char *) (uintptr_t) tenant_bare(a->name);
+    m->name = tenant_bare(a->name);
     m->revision = state_revision(a);
     m->services = (uint32_t) a->spec->app->n_services;
     m->updated_unix_ms = a->updated_ms;
     if (a->files) m->files = a->files;
-    m->state = (char *) (uintptr_t) describe_app_state(d, a);
+    m->state = describe_app_state(d, a);
     void *value;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
         const struct service *svc = value;

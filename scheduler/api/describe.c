@@ -209,11 +209,11 @@ Orlop__TaskInfo *describe_task(struct describe *d, const struct task *t) {
     out->n_addresses = t->holds ? t->n_addresses : 0;
     out->container = arena_strdup(&d->arena, task_container(t, container));
     out->name = arena_strdup(&d->arena, state_task_name(t, name));
-    out->command = (char *) (uintptr_t) command_of(d, t);
+    out->command = command_of(d, t);
     if (d->without_values && out->command) out->command = redact_command(&d->arena, out->command);
     if (!out->addresses || !out->container || !out->name || !out->command) return NULL;
     out->task = t->id;
-    out->app = (char *) (uintptr_t) tenant_bare(t->service->app->name);
+    out->app = tenant_bare(t->service->app->name);
     out->service = t->service->name;
     out->oneoff = t->def->def->oneoff != NULL;
     if (out->oneoff) out->service = t->def->def->oneoff->service;
@@ -232,7 +232,7 @@ Orlop__TaskInfo *describe_task(struct describe *d, const struct task *t) {
     char unknown[TASK_REPORT_TEXT_MAX];
     if (task_report_state_unknown(t, d->now_ms, unknown))
         out->unknown = arena_strdup(&d->arena, unknown);
-    out->role = (char *) (uintptr_t) task_report_role_in_update(t);
+    out->role = task_report_role_in_update(t);
     if (!out->unknown) return NULL;
     numbers(out, t);
     out->current = rule_current(t) && !describe_is_gated(d, t->service);
@@ -472,7 +472,7 @@ Orlop__ServiceStatus *describe_service(struct describe *d, const struct service 
     out->ended = c.ended;
     out->silent = c.silent != NULL;
     out->restarts = c.restarts;
-    out->detail = (char *) (uintptr_t) detail_of(d, svc, &c);
+    out->detail = detail_of(d, svc, &c);
     const bool is_rejected_migration = release_has_stopped_migration(svc) && !svc->update.follows;
     out->failed = c.hopeless || (is_rejected_migration && !d->last_good);
     out->blocked = c.blocked;

@@ -39,7 +39,7 @@ static uint64_t missed(const struct follow *f, uint64_t found) {
 static void note_gap(uint64_t n, Orlop__Event *e, char text[static 64]) {
     orlop__event__init(e);
     snprintf(text, 64, "%lu events were missed", (unsigned long) n);
-    e->kind = (char *) (uintptr_t) "events.missed";
+    e->kind = "events.missed";
     e->text = text;
 }
 
@@ -60,7 +60,7 @@ static bool send_some(struct follow *f) {
             continue;
         }
         if (matches(f, &events[b.n_events])) {
-            events[b.n_events].app = (char *) (uintptr_t) tenant_bare(events[b.n_events].app);
+            events[b.n_events].app = tenant_bare(events[b.n_events].app);
             list[b.n_events] = &events[b.n_events];
             b.n_events++;
         }

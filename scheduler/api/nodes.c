@@ -109,10 +109,10 @@ int api__node_info(const struct sched *s, const struct store_view *v, const stru
     struct agents_info soft = agents_info_of(s->agents, n->name);
     orlop__node_info__init(m);
     m->name = n->name;
-    m->state = (char *) (uintptr_t) (cluster_lacks_quorum(v) ? "unknown"
-                                     : n->up                 ? "up"
-                                     : n->returning_idx      ? "returning"
-                                                             : "down");
+    m->state = cluster_lacks_quorum(v) ? "unknown"
+               : n->up                 ? "up"
+               : n->returning_idx      ? "returning"
+                                       : "down";
     m->inventory = n->inventory;
     m->cpu_reserved_millis = n->cpu_reserved_millis;
     m->memory_reserved_bytes = n->memory_reserved_bytes;
@@ -130,8 +130,8 @@ int api__node_info(const struct sched *s, const struct store_view *v, const stru
     m->mode = n->mode;
     m->number = n->number;
     m->down_unix_ms = n->down_ms;
-    m->network = (char *) (uintptr_t) network_of(s, n);
-    m->scheduler = (char *) (uintptr_t) cluster_raft_role_of_node(s, v, n->name);
+    m->network = network_of(s, n);
+    m->scheduler = cluster_raft_role_of_node(s, v, n->name);
     int r = add_stays(s, n, a, m);
     if (!r) r = add_notes(&s->state, n, a, m);
     return r < 0 ? r : state_encode_labels(a, n, &m->labels, &m->n_labels);
@@ -167,7 +167,7 @@ void api__node_list(struct sched *s, struct bus_stream *stream, const ProtobufCM
     place_policy_to_message(&s->state.placing, &placing);
     m.placing = &placing;
     store_get_membership_status(s->store, &v);
-    m.note = (char *) (uintptr_t) cluster_quorum_warning(&v, note, sizeof note);
+    m.note = cluster_quorum_warning(&v, note, sizeof note);
     Orlop__NodeInfo *infos = arena_alloc(&a, (n + 1) * sizeof *infos);
     m.nodes = arena_alloc(&a, (n + 1) * sizeof *m.nodes);
     int r = infos && m.nodes ? 0 : -ENOMEM;

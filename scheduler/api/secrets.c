@@ -75,7 +75,7 @@ static int add_content(struct content_listing *l, const struct stored_content *s
 
 static int add_app_to_content(void *ctx, bool config, const char *name) {
     const struct content_listing *l = ctx;
-    char *app = (char *) (uintptr_t) tenant_bare(l->app->name);
+    const char *app = tenant_bare(l->app->name);
     const struct stored_content *c = secret_store_find(l->state, l->app->owner.name, config, name);
     Orlop__ContentInfo *m = c ? index_get(&l->infos, (uintptr_t) c) : NULL;
     if (!m || (m->n_apps && m->apps[m->n_apps - 1] == app)) return 0;

@@ -62,7 +62,7 @@ void why_attach_log(struct why *w, const struct task *t, int64_t ended_unix_ms) 
     if (!m || !ended_unix_ms || w->n == WHY_LINES_MAX) return;
     orlop__why_log__init(m);
     m->line = (uint32_t) w->n - 1;
-    m->app = (char *) (uintptr_t) tenant_bare(t->service->app->name);
+    m->app = tenant_bare(t->service->app->name);
     m->task = t->id;
     m->ended_unix_ms = ended_unix_ms;
     w->logs[w->n_logs++] = m;

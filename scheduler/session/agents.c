@@ -53,7 +53,7 @@ static void propose_down(struct agents *a, const struct node *n, struct agent *g
     snprintf(d->node, sizeof d->node, "%s", g->name);
     Orlop__EntryNodeDown e = ORLOP__ENTRY_NODE_DOWN__INIT;
     e.node = g->name;
-    e.reason = (char *) (uintptr_t) reason;
+    e.reason = reason;
     g->down_proposed =
         sched_propose_one(a->sched, ORLOP__ENTRY__WHAT_NODE_DOWN, &e, down_applied, d) == 0;
     if (!g->down_proposed) {

@@ -225,7 +225,7 @@ static void add_task(struct build *b, const struct task *t) {
     out->n_addresses = t->n_addresses;
     out->app_instance = t->service->app->instance;
     out->assigned_idx = assignment_index(t);
-    out->root = (char *) (uintptr_t) task_root(t);
+    out->root = task_root(t);
     out->orders = (Orlop__TaskOrders *) (uintptr_t) &t->more->orders;
     if (t->more->devices && t->holds) {
         out->devices = t->more->devices->names;
@@ -468,7 +468,7 @@ static void add_fact(struct build *b, const struct service *svc) {
     if (!out) return;
     out->app = svc->app->name;
     out->service = svc->name;
-    if (done) out->spec_hash = (char *) (uintptr_t) wanted->hash;
+    if (done) out->spec_hash = wanted->hash;
     if (!done) map_del(&b->r->sent->facts, key);
     if (done && map_set(&b->r->sent->facts, key, b->r->sent) < 0) b->error = -ENOMEM;
     PUSH(b, facts, n_facts, out);

@@ -230,7 +230,7 @@ int state__add_client(struct state *s, const char *key, struct client **ret) {
 }
 
 static void free_client_text(const char *text) {
-    if (*text) mem_free((char *) (uintptr_t) text);
+    if (*text) mem_free(str_writable(text));
 }
 
 static int set_client_text(const char **field, const char *text, size_t size) {

@@ -2,6 +2,7 @@
 /* orlop create: `up --no-start`, with the options that make sense there. */
 #include "cli/core/args.h"
 #include "proto/base/mem.h"
+#include "proto/base/str.h"
 
 static const struct usage usage = {
     .line = "create [OPTIONS] [SERVICE...]",
@@ -17,7 +18,7 @@ struct create {
 };
 
 static void add_arg(char **argv, int *n, const char *option) {
-    argv[(*n)++] = (char *) (uintptr_t) option;
+    argv[(*n)++] = str_writable(option);
 }
 
 /* CLI already holds the project and connection options. */

@@ -64,12 +64,8 @@ static int connect_and_run(struct cli *cli, struct exec *x, const struct args *a
     q.n_argv = (size_t) args->n - 1;
     q.env = x->env.v;
     q.n_env = x->env.n;
-    union {
-        const char *in;
-        char *out;
-    } user = {x->user}, cwd = {x->cwd};
-    if (x->user) q.user = user.out;
-    if (x->cwd) q.cwd = cwd.out;
+    if (x->user) q.user = x->user;
+    if (x->cwd) q.cwd = x->cwd;
     q.tty = x->tty;
     q.detach = x->detach;
     q.privileged = x->privileged;

@@ -65,7 +65,7 @@ static int fill_search(const struct options *o, Orlop__LogsRequest *q) {
     if (!*o->grep) return args_error(&usage, "--grep: the search text is empty");
     if (logging_check_search(o->grep, q->before, q->after, &why) < 0)
         return args_error(&usage, "%s", why.text);
-    q->grep = (char *) (uintptr_t) o->grep;
+    q->grep = o->grep;
     return 0;
 }
 

@@ -93,7 +93,7 @@ static void hardlink_host_images(const struct paths *p, const struct machine *m)
     for (size_t i = 0; i < array_len(parts); i++) {
         char name[32];
         snprintf(name, sizeof name, "images/%s", parts[i]);
-        argv[n++] = (char *) (uintptr_t) paths_state(p, name, from[i]);
+        argv[n++] = paths_state(p, name, from[i]);
     }
     argv[n] = to;
     if (access(from[0], F_OK) < 0) return;

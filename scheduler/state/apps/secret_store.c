@@ -167,7 +167,7 @@ static int is_wanted_content(void *wanted, bool config, const char *name) {
 }
 
 bool secret_store_is_used(const struct app *a, const char *tenant, bool config, const char *name) {
-    Orlop__StoredContent wanted = {.config = config, .name = (char *) (uintptr_t) name};
+    Orlop__StoredContent wanted = {.config = config, .name = name};
     return str_eq(a->spec->app->tenant, tenant) &&
            secret_store_visit_used(a, is_wanted_content, &wanted);
 }

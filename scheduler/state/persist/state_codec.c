@@ -36,7 +36,7 @@ static int put_app(struct arena *a, const struct app *app, Orlop__SnapshotApp *o
     out->mod = app->mod;
     if (app->origin) out->origin = app->origin;
     if (app->files) out->files = app->files;
-    out->checkout = (char *) (uintptr_t) app->checkout.id;
+    out->checkout = app->checkout.id;
     out->checkout_revision = app->checkout.revision;
     out->logins = app->logins.v;
     out->n_logins = app->logins.n;
@@ -144,7 +144,7 @@ static int put_task(struct arena *a, struct task *t, Orlop__SnapshotTask *out) {
         out->devices = t->more->devices->names;
         out->n_devices = t->more->devices->n;
     }
-    out->root = (char *) (uintptr_t) task_root(t);
+    out->root = task_root(t);
     out->addresses = task_addresses_to_messages(t, a);
     out->n_addresses = t->n_addresses;
     return out->status && out->addresses ? 0 : -ENOMEM;
@@ -217,7 +217,7 @@ int state_encode_labels(struct arena *a, const struct node *n, Orlop__KeyValue *
     for (size_t i = 0; v && map_next(&n->labels, &i, &name, &value);) {
         Orlop__KeyValue *m = pb_new(a, key_value);
         if (!m) return -ENOMEM;
-        m->key = (char *) (uintptr_t) name;
+        m->key = name;
         m->value = value;
         v[(*ret_n)++] = m;
     }
@@ -307,8 +307,8 @@ static int put_clients(struct arena *a, const struct state *s, Orlop__Snapshot *
         m->time_unix_ms = c->time_ms;
         m->answer = (ProtobufCBinaryData){c->answer_len, c->answer};
         m->error = c->error;
-        m->error_text = (char *) (uintptr_t) c->error_text;
-        m->tenant = (char *) (uintptr_t) c->tenant;
+        m->error_text = c->error_text;
+        m->tenant = c->tenant;
         out->clients[out->n_clients++] = m;
     }
     return 0;
@@ -351,7 +351,7 @@ static int put_homes(struct arena *a, const struct state *s, Orlop__Snapshot *ou
         struct home *h = value;
         Orlop__SnapshotHome *m = pb_new(a, snapshot_home);
         if (!m) return -ENOMEM;
-        m->volume = (char *) (uintptr_t) volume;
+        m->volume = volume;
         m->node = h->node;
         m->size_bytes = h->size_bytes;
         m->lost = h->lost;
