@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* RENEW has three forms. Without a CSR, it returns the current CAs and records which one signed the caller's
- * certificate. With a CSR, it issues a certificate, after logging the new key if the caller is an older release.
+ * certificate. With a CSR for the caller's key, it issues a certificate.
  * With a name, it logs a CA or key on behalf of another scheduler. */
 #include "renew.h"
 
@@ -20,13 +20,11 @@
 #include "sign.h"
 
 enum { MEMBERS_BUDGET = 64 << 10 };
-enum { NOTE_KEYS_MAX = 2 }; /* the caller's current key and its new one */
 
 struct note {
-    const char *ca; /* "": unchanged */
-    ProtobufCBinaryData keys[NOTE_KEYS_MAX];
-    size_t n_keys;
-    bool keeps; /* keys[0] is the member's only, permanent key */
+    const char *ca;          /* "": unchanged */
+    ProtobufCBinaryData key; /* empty: unchanged */
+    bool keeps;              /* KEY is the member's only, permanent key */
 };
 
 /* --- recording a member's CA and keys in the log ---------------------------------------------- */
@@ -36,9 +34,10 @@ static int propose_principal_update(struct sched *s, const Orlop__StoredPrincipa
     Orlop__StoredPrincipal m = *p;
     Orlop__EntryPrincipal e = ORLOP__ENTRY_PRINCIPAL__INIT;
     m.ca = n->ca;
-    m.keys = (ProtobufCBinaryData *) (uintptr_t) n->keys;
-    m.n_keys = n->n_keys;
-    m.only_key = n->keeps ? n->keys[0] : (ProtobufCBinaryData){0};
+    ProtobufCBinaryData key = n->key;
+    m.keys = &key;
+    m.n_keys = key.len > 0;
+    m.only_key = n->keeps ? key : (ProtobufCBinaryData){0};
     e.principal = &m;
     return sched_propose_one(s, ORLOP__ENTRY__WHAT_PRINCIPAL, &e, cb, ctx);
 }
@@ -54,8 +53,9 @@ static int send_principal_update_to_leader(const struct sched *s, const Orlop__S
     struct bus_conn *leader = v.leader ? peers_request_conn(s->cluster, v.leader) : NULL;
     q.name = p->name;
     q.ca = n->ca;
-    q.keys = (ProtobufCBinaryData *) (uintptr_t) n->keys;
-    q.n_keys = n->n_keys;
+    ProtobufCBinaryData key = n->key;
+    q.keys = &key;
+    q.n_keys = key.len > 0;
     q.keeps_key = n->keeps;
     return leader ? bus_request_pb(leader, ORLOP__METHOD__RENEW, &q.base, ops, ctx, &out) : -EAGAIN;
 }
@@ -85,7 +85,8 @@ static int submit_update_unless_pending(struct sched *s, const Orlop__StoredPrin
                                         const struct note *n) {
     static const struct bus_stream_ops ops = {.closed = on_principal_update_sent};
     struct open_note now = {.cluster = s->cluster};
-    snprintf(now.what, sizeof now.what, "%s %d%d%d", p->name, *n->ca != 0, n->n_keys > 0, n->keeps);
+    snprintf(now.what, sizeof now.what, "%s %d%d%d", p->name, *n->ca != 0, n->key.len > 0,
+             n->keeps);
     if (map_get(&s->cluster->notes, now.what)) return 0;
     struct open_note *o = mem_dup(&now, sizeof now);
     if (!o) return -ENOMEM;
@@ -103,8 +104,8 @@ void renew_record_ca_and_key(struct sched *s, const Orlop__StoredPrincipal *p, c
     struct note n = {.ca = "", .keeps = keeps && !identities_has_pinned_key(p)};
     if (!str_eq(p->ca, ca) && str_eq(identities_ca(&s->state)->name, ca)) n.ca = ca;
     if (n.keeps || (!p->only_key.len && !identities_has_key(p, key)))
-        n.keys[n.n_keys++] = (ProtobufCBinaryData){CERT_KEY_LEN, (uint8_t *) (uintptr_t) key};
-    if (!*n.ca && !n.n_keys) return;
+        n.key = (ProtobufCBinaryData){CERT_KEY_LEN, (uint8_t *) (uintptr_t) key};
+    if (!*n.ca && !n.key.len) return;
     int r = submit_update_unless_pending(s, p, &n);
     if (r < 0) log_debug("identity.note", "name=\"%s\" error=%d", p->name, r);
 }
@@ -118,20 +119,6 @@ void renew_record_key(struct sched *s, const struct bus_peer *peer) {
 
 /* --- certificates ---------------------------------------------------------------------------- */
 
-/* Refuses a certificate for a key that would be rejected, because the caller discards its working
- * certificate. */
-static int check_csr_key_allowed(const Orlop__StoredPrincipal *p, const char *request,
-                                 struct err *why) {
-    uint8_t key[CERT_KEY_LEN];
-    if (!p->only_key.len) return 0;
-    int r = cert_csr_key_hash(request, key, why);
-    if (r < 0 || identities_has_key(p, key)) return r;
-    return err_say(
-        why, -EPERM,
-        "%s cannot change its key, so an older release of Orlop cannot renew its certificate",
-        p->name);
-}
-
 /* An empty REQUEST returns the CAs without a certificate. */
 static void send_response(const struct sched *s, struct bus_stream *stream,
                           const Orlop__StoredPrincipal *p, const char *request) {
@@ -139,7 +126,6 @@ static void send_response(const struct sched *s, struct bus_stream *stream,
     struct err err = {0};
     auto_free char *cert = NULL, *cas = sign_trusted_ca_bundle(&s->state);
     int r = cas ? 0 : err_set(&err, -ENOMEM, "cannot renew a certificate");
-    if (!r && *request) r = check_csr_key_allowed(p, request, &err);
     if (!r && *request) r = sign_issue_certificate(&s->state, p, request, &cert, &err);
     if (r < 0) {
         bus_fail(stream, r, "%s", err.text);
@@ -156,14 +142,13 @@ static void send_response(const struct sched *s, struct bus_stream *stream,
     bus_respond_pb(stream, &m.base);
 }
 
-/* A renewal that waits for its log entry to commit. */
+/* Another scheduler's request, which waits for its log entry to commit. */
 struct renewal {
     struct sched *sched;
     struct bus_stream *stream; /* NULL once the caller has disconnected */
-    bool pending;              /* proposed, or forwarded to the leader */
+    bool pending;
     uint64_t id;
     char name[CERT_NAME_MAX + 1];
-    char request[CERT_PEM_MAX];
 };
 
 static void free_renewal_if_finished(struct renewal *c) {
@@ -177,7 +162,8 @@ static void renewal_closed(void *ctx, struct bus_stream *, const struct err *err
     free_renewal_if_finished(c);
 }
 
-static void finish_renewal(struct renewal *c, int status) {
+static void on_renewal_applied(void *ctx, int status, uint64_t) {
+    struct renewal *c = ctx;
     const Orlop__StoredPrincipal *p = identities_find(&c->sched->state, c->name);
     c->pending = false;
     if (c->stream && status < 0)
@@ -185,24 +171,14 @@ static void finish_renewal(struct renewal *c, int status) {
     else if (c->stream && (!p || p->id != c->id))
         bus_fail(c->stream, -EKEYREVOKED, "%s was removed from this cluster", c->name);
     else if (c->stream)
-        send_response(c->sched, c->stream, p, c->request);
+        send_response(c->sched, c->stream, p, "");
     free_renewal_if_finished(c);
 }
 
-static void on_renewal_applied(void *ctx, int status, uint64_t) {
-    finish_renewal(ctx, status);
-}
-
-static void on_renewal_forwarded(void *ctx, struct bus_stream *, const struct err *err) {
-    finish_renewal(ctx, err->code);
-}
-
-/* Commits N, an update of P's CA or keys, then responds to REQUEST. */
+/* Commits N, an update of P's CA or key, then responds. */
 static void respond_after_commit(struct sched *s, struct bus_stream *stream,
-                                 const Orlop__StoredPrincipal *p, const struct note *n,
-                                 const char *request) {
+                                 const Orlop__StoredPrincipal *p, const struct note *n) {
     static const struct bus_stream_ops ops = {.closed = renewal_closed};
-    static const struct bus_stream_ops forward_ops = {.closed = on_renewal_forwarded};
     struct renewal *c = mem_zalloc(sizeof *c);
     if (!c) {
         bus_fail(stream, -ENOMEM, "out of memory");
@@ -212,10 +188,8 @@ static void respond_after_commit(struct sched *s, struct bus_stream *stream,
     c->stream = stream;
     c->id = p->id;
     snprintf(c->name, sizeof c->name, "%s", p->name);
-    snprintf(c->request, sizeof c->request, "%s", request);
     bus_stream_accept(stream, &ops, c);
-    int r = s->ready ? propose_principal_update(s, p, n, on_renewal_applied, c)
-                     : send_principal_update_to_leader(s, p, n, &forward_ops, c);
+    int r = propose_principal_update(s, p, n, on_renewal_applied, c);
     c->pending = r == 0;
     if (r < 0) bus_fail(stream, -EAGAIN, "the cluster has no leader yet; retry");
 }
@@ -227,11 +201,11 @@ static void respond_after_commit(struct sched *s, struct bus_stream *stream,
 static void handle_peer_principal_update(struct sched *s, struct bus_stream *stream,
                                          const struct bus_peer *peer,
                                          const Orlop__RenewRequest *q) {
-    struct note n = {.ca = q->ca, .n_keys = q->n_keys, .keeps = q->keeps_key && q->n_keys};
+    struct note n = {.ca = q->ca, .keeps = q->keeps_key && q->n_keys};
     struct err why = {0};
     const Orlop__StoredPrincipal *p = identities_find(&s->state, q->name);
     int r = roles_check(s, peer, NEED_PEER, &why);
-    if (!r && (*q->request || n.n_keys > NOTE_KEYS_MAX))
+    if (!r && (*q->request || q->n_keys > 1))
         r = err_say(&why, -EPERM, "a member can only renew its own certificate");
     if (!r && !s->ready) r = err_say(&why, -EAGAIN, "this scheduler is not the leader");
     if (!r && !p) r = err_say(&why, -EKEYREVOKED, "%s was removed from this cluster", q->name);
@@ -240,9 +214,9 @@ static void handle_peer_principal_update(struct sched *s, struct bus_stream *str
         return;
     }
     if (str_eq(p->ca, n.ca) || !str_eq(identities_ca(&s->state)->name, n.ca)) n.ca = "";
-    if (n.n_keys) memcpy(n.keys, q->keys, n.n_keys * sizeof *n.keys);
-    if (*n.ca || n.n_keys)
-        respond_after_commit(s, stream, p, &n, "");
+    if (q->n_keys) n.key = q->keys[0];
+    if (*n.ca || n.key.len)
+        respond_after_commit(s, stream, p, &n);
     else
         send_response(s, stream, p, "");
 }
@@ -256,28 +230,33 @@ static int check_rate_limit(struct sched *s, const Orlop__StoredPrincipal *p, st
                    "too many certificate renewals; the current certificate stays in use");
 }
 
+/* A certificate for another key would be rejected, and the caller would have discarded its working one. */
+static int check_same_key(const struct bus_peer *peer, const char *request, struct err *why) {
+    uint8_t key[CERT_KEY_LEN];
+    const int r = cert_csr_key_hash(request, key, why);
+    if (r < 0 || memcmp(key, peer->key, sizeof key) == 0) return r;
+    return err_say(
+        why, -EPERM,
+        "%s cannot change its key; upgrade Orlop on its machine to renew the certificate",
+        peer->name);
+}
+
 void renew_handle_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__RenewRequest *q = (const void *) req;
     struct bus_peer peer = bus_conn_peer(bus_stream_conn(stream));
     const Orlop__StoredPrincipal *p;
     struct err why = {0};
-    uint8_t key[CERT_KEY_LEN];
     if (*q->name) {
         handle_peer_principal_update(s, stream, &peer, q);
         return;
     }
     int r = roles_find_valid_principal(s, &peer, &p, &why);
     if (!r && *q->request) r = check_rate_limit(s, p, &why);
-    if (!r && *q->request) r = cert_csr_key_hash(q->request, key, &why);
+    if (!r && *q->request) r = check_same_key(&peer, q->request, &why);
     if (r < 0) {
         bus_fail(stream, r, "%s", why.text);
         return;
     }
     renew_record_ca_and_key(s, p, q->ca, peer.key, q->keeps_key);
-    struct note n = {
-        .ca = "", .keys = {{sizeof peer.key, peer.key}, {sizeof key, key}}, .n_keys = 2};
-    if (*q->request && !p->only_key.len && !identities_has_key(p, key))
-        respond_after_commit(s, stream, p, &n, q->request);
-    else
-        send_response(s, stream, p, q->request);
+    send_response(s, stream, p, q->request);
 }

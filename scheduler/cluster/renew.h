@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Certificate renewal, served by any scheduler. The caller gets only the name and role in its stored record. The
  * state records every member's key, so a leaked CA key is not enough to forge a usable certificate. A member's key
- * never changes, except with older releases, which generate one per renewal. Loop thread only. */
+ * never changes. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_CLUSTER_RENEW_H
 #define ORLOP_SCHEDULER_CLUSTER_RENEW_H
 

@@ -195,14 +195,13 @@ static void plant(struct members *w, const struct who *by, const struct who *for
     client_close(c);
 }
 
-/* As this release does it. */
-static int renew_same_key(struct members *w, struct who *p) {
+static int renew_with_key(struct members *w, struct who *p, const char *key) {
     Orlop__RenewRequest q = ORLOP__RENEW_REQUEST__INIT;
     struct client *c = members_dial(p);
     const Orlop__RenewAnswer *m = NULL;
     struct err err;
     char *csr = NULL;
-    assert_int_equal(cert_create_csr(p->key, &csr, &err), 0);
+    assert_int_equal(cert_create_csr(key, &csr, &err), 0);
     q.request = csr;
     q.keeps_key = true;
     int r = members_ask(w, c, ORLOP__METHOD__RENEW, &q.base, &orlop__renew_answer__descriptor, &m,
@@ -212,6 +211,10 @@ static int renew_same_key(struct members *w, struct who *p) {
     if (r == 0) p->cert = str_writable(m->cert);
     if (r == 0) p->cas = str_writable(m->cas);
     return r;
+}
+
+static int renew_same_key(struct members *w, struct who *p) {
+    return renew_with_key(w, p, p->key);
 }
 
 static void wait_for_key(struct members *w, const char *name) {
@@ -224,8 +227,7 @@ static void wait_for_key(struct members *w, const char *name) {
 static void test_scheduler_gives_no_member_a_key(void **state) {
     struct members *w = *state;
     w->keeps_key = true;
-    struct who got = {0}, ada = members_join(w, "admin", "ada"),
-               old = members_join(w, "scheduler", "old");
+    struct who ada = members_join(w, "admin", "ada"), old = members_join(w, "scheduler", "old");
     struct who forged = forge(&ada, members_look_inside(w)->cas[0]);
     plant(w, &old, &forged, false);
     plant(w, &old, &forged, true);
@@ -233,7 +235,7 @@ static void test_scheduler_gives_no_member_a_key(void **state) {
     rotate(w);
     assert_int_equal(use(w, &forged, ORLOP__METHOD__TOKEN_LIST), -EKEYREVOKED);
     assert_int_equal(renew_same_key(w, &forged), -EKEYREVOKED);
-    assert_int_equal(renew(w, &ada, NULL, &got), -EPERM); /* it would be of no use to her */
+    assert_int_equal(renew_with_key(w, &ada, forged.key), -EPERM);
     assert_int_equal(renew_same_key(w, &ada), 0);
     assert_int_equal(use(w, &ada, ORLOP__METHOD__TOKEN_LIST), 0);
     members_forget(&ada, false);
@@ -250,6 +252,7 @@ static void test_upgraded_member_has_its_own_key_alone(void **state) {
     remove_one(w, &old);
     rotate(w);
     assert_false(keeps_key(w, ada.name));
+    assert_int_equal(renew_with_key(w, &ada, forged.key), -EPERM);
     assert_int_equal(use(w, &forged, ORLOP__METHOD__TOKEN_LIST), 0);
     assert_int_equal(renew_same_key(w, &ada), 0);
     wait_for_key(w, ada.name);

@@ -27,7 +27,7 @@ int renew(struct members *w, const struct who *p, const char *name, struct who *
     struct client *c = members_dial(p);
     const Orlop__RenewAnswer *m = NULL;
     struct err err;
-    assert_int_equal(cert_new_key(&ret->key, &err), 0);
+    ret->key = mem_strdup(p->key);
     char *csr = NULL;
     assert_int_equal(cert_create_csr(ret->key, &csr, &err), 0);
     q.request = csr;
