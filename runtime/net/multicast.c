@@ -117,8 +117,7 @@ int multicast_apply(struct multicast *m, const struct net_view *view) {
     m->n_networks = m->wanted.n = 0;
     m->pending = true;
     for (size_t i = 0; i < view->n_networks; i++)
-        if (!view->networks[i]->of_tenant && !*view->networks[i]->tenant &&
-            !view->networks[i]->isolated)
+        if (!*view->networks[i]->tenant && !view->networks[i]->isolated)
             ids[m->n_networks++] = view->networks[i]->id;
     qsort(ids, m->n_networks, sizeof *ids, compare_numbers);
     return add_members(m, view->local, view->n_local);

@@ -272,7 +272,6 @@ static void add_network(struct build *b, const struct network *n) {
     out->isolated = def && def->isolated;
     if (net_ipv6_fill_view(n, &b->arena, out) < 0) b->error = -ENOMEM;
     if (n->tenant) out->tenant = n->tenant;
-    out->of_tenant = *out->tenant != 0;
     const Orlop__Tenant *tenant = state_tenant(b->r->s, n->tenant);
     if (tenant) {
         out->connections = tenants_connections(tenant);
