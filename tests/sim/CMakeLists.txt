@@ -7,7 +7,7 @@ target_link_libraries(sim PRIVATE orlop_options orlop_test_options orlop_test_st
 # A part of proto/base/fd.c, the rest of which is as it is.
 target_link_options(sim PRIVATE -Wl,--wrap=fd_replace_file)
 # releases.c
-target_link_options(sim PRIVATE -Wl,--wrap=sched_propose_one,--wrap=release_job_spec)
+target_link_options(sim PRIVATE -Wl,--wrap=sched_propose_one,--wrap=release_job_def)
 # standby.c
 target_link_options(sim PRIVATE -Wl,--wrap=tree_transfer_begin)
 # agent.c

@@ -69,7 +69,7 @@ void check_release(const struct change *c) {
 
 /* NOLINTBEGIN(bugprone-reserved-identifier) */
 typeof(sched_propose_one) __real_sched_propose_one, __wrap_sched_propose_one;
-typeof(release_job_spec) __real_release_job_spec, __wrap_release_job_spec;
+typeof(release_job_def) __real_release_job_def, __wrap_release_job_def;
 
 /* No simulated node has a proxy, so the leader would promote at once. This makes a stage last until the faults end. */
 int __wrap_sched_propose_one(struct sched *s, Orlop__Entry__WhatCase what, void *body,
@@ -78,9 +78,10 @@ int __wrap_sched_propose_one(struct sched *s, Orlop__Entry__WhatCase what, void 
     return __real_sched_propose_one(s, what, body, done, ctx);
 }
 
-const struct spec *__wrap_release_job_spec(const struct service *job) {
-    const struct spec *newest = job->app->release.newest;
-    const bool is_naive = sim.naive && str_eq(sim.naive, "newest-job");
-    return is_naive && spec_find(newest, job->name) ? newest : __real_release_job_spec(job);
+const struct spec_service *__wrap_release_job_def(const struct service *job) {
+    const struct spec_service *accepted = __real_release_job_def(job);
+    if (!accepted || !sim.naive || !str_eq(sim.naive, "newest-job")) return accepted;
+    const struct spec_service *newest = spec_find(job->app->release.newest, job->name);
+    return newest ? newest : accepted;
 }
 /* NOLINTEND(bugprone-reserved-identifier) */
