@@ -252,8 +252,11 @@ static void apply(void *ctx, uint64_t idx, const uint8_t *data, size_t len) {
     uint32_t rules = s->state.rules;
     if (apply_bytes(&s->state, idx, data, len) < 0) sched_die("out of memory applying an entry");
     /* After a snapshot, no start has to replay the entries of the old version. A new cluster has none. */
-    if (rules != s->state.rules && map_len(&s->state.nodes) && s->store)
+    if (rules != s->state.rules && map_len(&s->state.nodes) && s->store) {
+        log_info("state.version", "from=%u to=%u idx=%lu", rules, s->state.rules,
+                 (unsigned long) idx);
         store_request_snapshot(s->store);
+    }
     s->applied_ns = s->applying_ns ? cpu_budget_thread_cpu_ns() - s->applying_ns : 0;
     s->applying_ns = 0;
     sched__wake_loop(s);

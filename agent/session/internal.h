@@ -21,7 +21,7 @@ struct link {
     struct bus_stream *stream;
     bool hello_due;
     bool passed_over; /* a newer Welcome superseded its own */
-    bool refused;     /* rejected as a duplicate node name; logged once */
+    bool refused;     /* for its name or release; logged once */
     int64_t again_ms; /* earliest time to reopen the stream */
 };
 

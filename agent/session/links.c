@@ -52,16 +52,17 @@ static void on_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct link *l = ctx;
     struct asession *s = l->session;
     l->stream = NULL;
+    const bool is_refusal = err->code == -EEXIST || err->code == -ENOTSUP;
     const int64_t delay_ms = reopen_delay_ms(l, err->code);
     l->again_ms = clock_mono_ms() + delay_ms;
     if (s->leader == l) {
         log_warn("session.closed", "err=\"%s\" next=\"a new session\"", err->text);
         session__on_leader_lost(s);
-    } else if (err->code == -EEXIST && !l->refused) {
-        log_warn("session.refused", "err=\"%s\" next=\"retry until the other node is down\"",
-                 err->text);
+    } else if (is_refusal && !l->refused) {
+        log_warn("session.refused", "err=\"%s\" next=\"%s\"", err->text,
+                 err->code == -EEXIST ? "retry until the other node is down" : "retry");
     }
-    l->refused = err->code == -EEXIST;
+    l->refused = is_refusal;
     if (s->closing)
         session__unref(s);
     else

@@ -425,8 +425,12 @@ static int check_cluster_understands(struct client *c, uint32_t method,
 int client_stream(struct client *c, uint32_t method, const ProtobufCMessage *request,
                   int (*take)(void *ctx, const uint8_t *body, size_t len), void *ctx,
                   struct err *err) {
-    const int r = check_cluster_understands(c, method, request, err);
-    return r < 0 ? r : run_stream(c, method, request, take, ctx, err);
+    int r = check_cluster_understands(c, method, request, err);
+    if (r == 0) r = run_stream(c, method, request, take, ctx, err);
+    /* An unknown method is often the first sign of an old cluster, and the message should name that cause. */
+    if (r == -ENOSYS && !c->state_version && learn_state_version(c, err) == -ENOTSUP)
+        return -ENOTSUP;
+    return r;
 }
 
 /* Messages of one type put behind each other are one message, repeated fields joined. */

@@ -20,6 +20,12 @@ static const char *unreachable_member(const struct cluster *c, const struct stor
     return NULL;
 }
 
+static bool has_too_old_member(const struct store_view *v) {
+    for (size_t i = 0; i < v->n; i++)
+        if (v->members[i].too_old) return true;
+    return false;
+}
+
 /* Such a voter may lead without our knowledge. */
 static const char *unreachable_voter(const struct cluster *c, const struct store_view *v) {
     return unreachable_member(c, v, STORE_VOTER);
@@ -39,6 +45,10 @@ static void fail_no_leader(const struct cluster *c, struct bus_stream *stream,
                  "this node is no longer a scheduler of its cluster; use another scheduler. To "
                  "make it one "
                  "again, drain and remove it there, then rejoin with 'orlop join --again'");
+    else if (cluster_lacks_quorum(v) && has_too_old_member(v))
+        bus_fail(stream, -EAGAIN,
+                 "the cluster has no leader, and some schedulers run a release that is too old; "
+                 "upgrade those that 'orlop status' names");
     else if (awaited)
         bus_fail(stream, -EAGAIN,
                  "the cluster has no leader: this scheduler is waiting for %s, which may have "

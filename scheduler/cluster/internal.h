@@ -25,7 +25,7 @@ struct peer {
     struct bus_conn *requests; /* for non-Raft traffic; closed with CONN */
     int64_t requests_ms;       /* when connecting `requests` began */
     uint32_t state_version;    /* from its hello; 0: none yet */
-    bool replicates;           /* Raft may send over CONN */
+    bool too_old;              /* Raft does not get CONN */
 };
 
 /* Callbacks into cluster.c. */

@@ -36,17 +36,19 @@ static int check_release(const struct cluster *c, const struct peer *p, struct e
 
 static void set_raft_connection(struct cluster *c, struct peer *p, struct bus_conn *conn) {
     struct err why;
-    p->replicates = conn && check_release(c, p, &why) == 0;
-    if (conn && !p->replicates) log_warn("cluster.peer", "error=\"%s\"", why.text);
-    if (c->sched->store && p->member.id)
-        store_connect(c->sched->store, p->member.id, p->replicates ? conn : NULL);
+    p->too_old = check_release(c, p, &why) < 0;
+    if (conn && p->too_old) log_warn("cluster.peer", "error=\"%s\"", why.text);
+    if (!c->sched->store || !p->member.id) return;
+
+    store_set_too_old(c->sched->store, p->member.id, p->too_old);
+    store_connect(c->sched->store, p->member.id, p->too_old ? NULL : conn);
 }
 
 void peers_update_replication(struct cluster *c) {
     for (size_t i = 0; i < STATE_MEMBERS_MAX; i++) {
         struct peer *p = &c->peers[i];
-        if (p->up && p->replicates != (check_release(c, p, NULL) == 0))
-            set_raft_connection(c, p, p->conn);
+        if (p->too_old != (check_release(c, p, NULL) < 0))
+            set_raft_connection(c, p, p->up ? p->conn : NULL);
     }
 }
 
@@ -149,7 +151,8 @@ static void redial_unresponsive_peers(void *ctx) {
         if (p->up && !request_conn_is_ready(p) && now - p->requests_ms >= PEERS_DIAL_MS)
             redial_request_conn(c, p);
         if (p->conn && now - p->since_ms < timeout_ms) continue;
-        if (p->conn && p->up && is_reachable_or_not_in_raft(&v, p->member.id)) continue;
+        if (p->conn && p->up && (p->too_old || is_reachable_or_not_in_raft(&v, p->member.id)))
+            continue;
         disconnect_peer(c, p);
         dial_raft_and_request_conns(c, p);
     }
@@ -213,7 +216,7 @@ void peers_redial_former_leader(struct cluster *c) {
 
 void peers_attach_to_raft(struct cluster *c) {
     for (size_t i = 0; i < STATE_MEMBERS_MAX; i++)
-        if (c->peers[i].up) set_raft_connection(c, &c->peers[i], c->peers[i].conn);
+        set_raft_connection(c, &c->peers[i], c->peers[i].up ? c->peers[i].conn : NULL);
 }
 
 void peers_close(struct cluster *c) {

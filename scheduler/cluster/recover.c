@@ -28,9 +28,10 @@ static bool is_declared_lost(const Orlop__MemberRecoverRequest *q, const char *n
     return false;
 }
 
+/* One whose release is too old counts too: it could form a majority with others like it. */
 static bool is_member_reachable(const struct store_view *v, uint64_t id) {
     for (size_t i = 0; i < v->n; i++)
-        if (v->members[i].id == id) return v->members[i].heard;
+        if (v->members[i].id == id) return v->members[i].silent_ms < STORE_SILENT_MS;
     return false;
 }
 

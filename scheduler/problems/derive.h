@@ -67,6 +67,7 @@ struct scheduler_facts {
     const char *self;    /* the node of this scheduler; likewise */
     uint32_t n, n_down;
     const char *down[STATE_MEMBERS_MAX];
+    bool too_old[STATE_MEMBERS_MAX]; /* of each in DOWN: its release is the cause */
 };
 
 struct agents;

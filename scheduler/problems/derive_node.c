@@ -31,10 +31,19 @@ static const char *takeover_remedy(const struct scheduler_facts *facts, struct b
     return buf_error(b) ? NULL : buf_str(b);
 }
 
+/* NULL if no scheduler is too old. */
+static const char *upgrade_remedy(const struct scheduler_facts *facts) {
+    for (uint32_t i = 0; i < facts->n_down; i++)
+        if (facts->too_old[i])
+            return "upgrade the schedulers whose release is too old, and start those that are down";
+    return NULL;
+}
+
 static void report_no_leader(const struct problem_sink *to, const struct scheduler_facts *facts) {
     struct buf remedy;
     buf_init(&remedy, PROBLEM_REMEDY_MAX - 1);
-    const struct finding f = {.kind = PROBLEM_NO_LEADER, .remedy = takeover_remedy(facts, &remedy)};
+    struct finding f = {.kind = PROBLEM_NO_LEADER, .remedy = upgrade_remedy(facts)};
+    if (!f.remedy) f.remedy = takeover_remedy(facts, &remedy);
     if (facts->awaits_learner && facts->n_down)
         problem_report(to, f,
                        "the cluster has no leader: %s has restarted and is waiting for %s, which "
@@ -56,7 +65,10 @@ void problems_derive_schedulers(const struct problem_sink *to,
                         .delay_ms = facts->has_leader ? RECONNECT_MS : 0};
     for (uint32_t i = 0; i < facts->n_down; i++) {
         f.node = facts->down[i];
-        problem_report(to, f, "the scheduler on %s is unreachable", f.node);
+        f.template = facts->too_old[i] ? "upgrade node NODE" : NULL;
+        problem_report(to, f, "the scheduler on %s %s", f.node,
+                       facts->too_old[i] ? "runs a release that is too old for this cluster"
+                                         : "is unreachable");
     }
 }
 

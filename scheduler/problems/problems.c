@@ -145,12 +145,17 @@ void problems_scheduler_facts(struct sched *s, struct scheduler_facts *ret) {
     ret->n = n ? (uint32_t) n : 1;
     for (size_t i = 0; i < n; i++) {
         const struct member *m = &members[i];
-        bool reachable = m->id == view.self;
+        bool reachable = m->id == view.self, too_old = false;
         if (reachable) ret->self = m->node;
         if (reachable && s->ready) ret->leader = m->node;
-        for (size_t k = 0; k < view.n; k++)
-            reachable |= view.members[k].id == m->id && view.members[k].heard;
-        if (!reachable) ret->down[ret->n_down++] = m->node;
+        for (size_t k = 0; k < view.n; k++) {
+            if (view.members[k].id != m->id) continue;
+            reachable |= view.members[k].heard;
+            too_old = view.members[k].too_old;
+        }
+        if (reachable) continue;
+        ret->too_old[ret->n_down] = too_old;
+        ret->down[ret->n_down++] = m->node;
     }
 }
 

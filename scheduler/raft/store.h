@@ -87,6 +87,8 @@ void store_require_learner_response(struct store *s, bool (*needed)(void *ctx));
 
 /* CONN to member ID is up; NULL: down, or not wanted any more. */
 void store_connect(struct store *s, uint64_t id, struct bus_conn *conn);
+/* Member ID gets no connection because of its release. Its own messages then do not show that it can vote. */
+void store_set_too_old(struct store *s, uint64_t id, bool too_old);
 /* Member FROM, known by its certificate, has opened STREAM for method RAFT. */
 void store_accept(struct store *s, uint64_t from, struct bus_stream *stream);
 
@@ -94,7 +96,8 @@ enum store_role { STORE_NEW = 1, STORE_LEARNER, STORE_VOTER };
 struct store_member {
     uint64_t id;
     enum store_role role;
-    bool heard;        /* within STORE_SILENT_MS */
+    bool too_old;      /* see store_set_too_old */
+    bool heard;        /* within STORE_SILENT_MS, and not too old */
     int64_t silent_ms; /* since its last message */
 };
 struct store_view {

@@ -317,6 +317,10 @@ void store_accept(struct store *s, uint64_t from, struct bus_stream *stream) {
     transport_accept(&s->links, from, stream);
 }
 
+void store_set_too_old(struct store *s, uint64_t id, bool too_old) {
+    if (!s->closing) transport_set_too_old(&s->links, id, too_old);
+}
+
 void store_get_membership_status(struct store *s, struct store_view *ret) {
     int64_t now = clock_mono_ms();
     const uint64_t applied = raft_last_applied(&s->raft);
@@ -338,7 +342,8 @@ void store_get_membership_status(struct store *s, struct store_view *ret) {
                   : v->role == RAFT_STANDBY ? STORE_LEARNER
                                             : STORE_NEW;
         m->silent_ms = v->id == s->id ? 0 : last_seen_ms ? now - last_seen_ms : INT64_MAX;
-        m->heard = m->silent_ms < STORE_SILENT_MS;
+        m->too_old = transport_is_too_old(&s->links, v->id);
+        m->heard = m->silent_ms < STORE_SILENT_MS && !m->too_old;
     }
 }
 

@@ -45,6 +45,7 @@ struct peer {
     unsigned n_inlets;
     int64_t heard_ms;
     bool no_room;
+    bool too_old;
 };
 
 void transport_init(struct links *l, uint64_t self,
@@ -281,6 +282,16 @@ bool transport_is_up(const struct links *l, uint64_t id) {
 bool transport_sends_snapshot(const struct links *l, uint64_t id) {
     const struct peer *p = find_peer(l, id);
     return p && p->snapshot.stream;
+}
+
+void transport_set_too_old(struct links *l, uint64_t id, bool too_old) {
+    struct peer *p = too_old ? find_or_create_peer(l, id) : find_peer(l, id);
+    if (p) p->too_old = too_old;
+}
+
+bool transport_is_too_old(const struct links *l, uint64_t id) {
+    const struct peer *p = find_peer(l, id);
+    return p && p->too_old;
 }
 
 int64_t transport_last_seen_ms(const struct links *l, uint64_t id) {

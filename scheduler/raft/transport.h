@@ -28,6 +28,9 @@ void transport_close(struct links *l); /* fails queued messages and closes the s
 
 /* CONN to member ID is up; NULL: it is down, or no longer wanted. */
 void transport_connect(struct links *l, uint64_t id, struct bus_conn *conn);
+/* See store_set_too_old. */
+void transport_set_too_old(struct links *l, uint64_t id, bool too_old);
+bool transport_is_too_old(const struct links *l, uint64_t id);
 /* Member FROM has opened STREAM. */
 void transport_accept(struct links *l, uint64_t from, struct bus_stream *stream);
 

@@ -174,7 +174,9 @@ static int check_release(struct session *s, struct err *why) {
     const uint32_t current = s->agents->sched->state.rules;
     const int r = upgrade_check_node(s->hello->node, s->hello->inventory->rules, current, why);
     struct agent *g = agents__find_or_create(s->agents, s->hello->node);
-    if (g) g->too_old = r < 0;
+    if (!g) return r;
+    if (r < 0 && !g->too_old) log_warn("session.refused", "error=\"%s\"", why->text);
+    g->too_old = r < 0;
     return r;
 }
 

@@ -378,7 +378,8 @@ int state_encode_with_journal(const struct state *s, ProtobufCBinaryData journal
     struct arena a;
     arena_init(&a, SIZE_MAX / 2); /* lists only: as large as the state */
     Orlop__Snapshot m = ORLOP__SNAPSHOT__INIT;
-    m.format = STATE_CODEC_FORMAT;
+    m.format = s->rules < STATE_CODEC_CHECKED_FROM_VERSION ? STATE_CODEC_FORMAT
+                                                           : STATE_CODEC_FORMAT_CHECKED;
     m.journal = journal;
     m.inc = s->inc;
     m.restored = s->restored;

@@ -6,7 +6,13 @@
 
 #include "scheduler/state/state.h"
 
-enum { STATE_CODEC_FORMAT = 1 };
+/* Both formats have the same encoding. Releases up to 0.6 check only the format, not the state version, so the versions that they
+ * cannot apply use the second. */
+enum {
+    STATE_CODEC_FORMAT = 1,
+    STATE_CODEC_FORMAT_CHECKED = 2,
+    STATE_CODEC_CHECKED_FROM_VERSION = 11
+};
 #define STATE_DECODE_BUDGET(len) ((size_t) (len) *256 + (64 << 20))
 
 /* N's labels as messages in A; names and values are borrowed. -ENOMEM. */

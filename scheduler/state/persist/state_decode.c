@@ -7,6 +7,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/codec/sanitize.h"
+#include "proto/model/upgrade.h"
 #include "proto/validate/check.h"
 #include "scheduler/state/apps/checkout.h"
 #include "scheduler/state/apps/job_state.h"
@@ -423,8 +424,10 @@ static int decode(struct state *s, uint64_t idx, const uint8_t *data, size_t len
         r = -ENOMEM; /* others may have had it */
     else if (!m)
         r = BAD(err, "invalid encoding");
-    else if (m->format != STATE_CODEC_FORMAT)
+    else if (m->format != STATE_CODEC_FORMAT && m->format != STATE_CODEC_FORMAT_CHECKED)
         r = BAD(err, "format %u is from another version of orlop", m->format);
+    else if (m->rules > STATE_VERSION_NEWEST)
+        r = err_say(err, -ENOTSUP, "the state is from a newer version of Orlop; upgrade this node");
     else {
         if (idx != UINT64_MAX) cap_indices(&m->base, idx);
         r = fill(s, m, err);

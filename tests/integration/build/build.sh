@@ -132,7 +132,8 @@ expect_code 0 orlop image rm parent child
 
 # A layer that a step makes again is named by a blob that is seen to be it, not by what some image says.
 mkdir liar && echo again >linked/again
-again() { rm -rf "$ORLOP_STATE_DIR/build/made" && folder "$1" $'FROM scratch\nCOPY again /'; }
+# The directory is moved, because the agent may create a file in it while `rm` runs.
+again() { mv "$ORLOP_STATE_DIR/build/made" "$(mktemp -d "$test_dir/made.XXXXXX")" && folder "$1" $'FROM scratch\nCOPY again /'; }
 expect_code 0 again honest
 expect_code 0 again honest
 orlop image save honest | tar x -C liar && python3 - <<'P' || fail "an image with a wrong blob"

@@ -5,7 +5,7 @@
 build_older
 # shellcheck source=tests/lib/cluster.sh
 . "$(dirname "$0")/../../lib/cluster.sh"
-for m in 1 2; do orlop_build[m]=$ORLOP_OLDER; done
+for m in 1 2; do orlop_build[$m]=$ORLOP_OLDER; done
 cluster_new 2 1
 cd "$test_dir" || exit 1
 expect_code 0 on 1 orlop image import "$images/busybox.tar" busybox
@@ -15,6 +15,19 @@ restart_with() {
     expect_code 0 on "$1" orlop dev --stop --keep
     orlop_build[$1]=$2
     machine_boot "$1"
+}
+# start_refused MACHINE: with the previous release, whose `dev --detach` waits for a session that it will not get
+start_refused() {
+    expect_code 0 on "$1" orlop dev --stop --keep
+    orlop_build[$1]=$ORLOP_OLDER
+    on "$1" sh -c 'echo $$ >starting.pid; exec orlop dev --detach' >/dev/null 2>&1 &
+    starting=$!
+}
+upgrade_refused() {
+    kill "$(<starting.pid)" 2>/dev/null
+    wait $starting
+    restart_with "$1" "$ORLOP_BUILD"
+    wait_until 120 cluster_is 2 1 || fail "machine $1 does not return"
 }
 # deploy RELEASE CLIENT: with a replica on the worker
 deploy() {
@@ -40,13 +53,20 @@ case_last_upgrade_takes_a_snapshot() {
 }
 
 case_previous_release_is_then_refused() {
-    restart_with 2 "$ORLOP_OLDER"
-    eventually 'node m2 runs a release of Orlop that is too old for this cluster; upgrade it' cat "$test_dir/2/run/logs/agent.log"
+    start_refused 2
+    eventually 'node m2 runs a release of Orlop that is too old for this cluster; upgrade it' cat "$test_dir/1/run/logs/scheduler.log"
     eventually 'node m2 is down, and its release is too old' on 1 orlop status
 
-    restart_with 2 "$ORLOP_BUILD"
-    wait_until 120 cluster_is 2 1 || fail "the worker does not return"
+    upgrade_refused 2
     deploy fourth "$ORLOP_BUILD"
+}
+
+case_previous_release_cannot_open_the_state() {
+    start_refused 1
+    eventually 'is from another version of orlop' cat "$test_dir/1/run/logs/scheduler.log"
+
+    upgrade_refused 1
+    expect_output 0 '^fourth$' on 1 orlop exec -T web sh -c 'echo $RELEASE'
 }
 
 case_previous_release_cannot_join() {

@@ -50,6 +50,22 @@ static void test_members_join_one_that_began_alone(void **) {
     cluster_end(&c);
 }
 
+static void test_member_that_is_too_old_does_not_count_as_reachable(void **) {
+    struct cluster c;
+    struct store_view v;
+    three(&c);
+    cluster_write(&c, 1);
+    struct store *leader = cluster_leader(&c)->store;
+    const uint64_t old = cluster_leader(&c)->id % 3 + 1;
+    store_set_too_old(leader, old, true);
+    store_get_membership_status(leader, &v);
+    for (size_t i = 0; i < v.n; i++) {
+        assert_int_equal(v.members[i].too_old, v.members[i].id == old);
+        assert_false(v.members[i].too_old && v.members[i].heard);
+    }
+    cluster_end(&c);
+}
+
 static void test_members_elect_another_when_the_leader_ends(void **) {
     struct cluster c;
     three(&c);
@@ -386,6 +402,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_message_commits_nothing_behind_its_last_entry),
         cmocka_unit_test(test_members_join_one_that_began_alone),
+        cmocka_unit_test(test_member_that_is_too_old_does_not_count_as_reachable),
         cmocka_unit_test(test_members_elect_another_when_the_leader_ends),
         cmocka_unit_test(test_members_elect_one_with_slow_disks),
         cmocka_unit_test(test_members_go_on_without_a_leader_that_is_cut_off),

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "proto/model/upgrade.h"
 #include "proto/validate/check.h"
 #include "scheduler/features/images/state/images.h"
 #include "scheduler/features/images/state/tenant_tags.h"
@@ -304,6 +305,27 @@ static void test_a_new_login_is_no_new_revision(void **state) {
     mem_free(data);
     state_fini(&copy);
     state_fini(&s);
+}
+
+static int decode_state_of_version(uint32_t version) {
+    static struct state s, copy;
+    uint8_t *data;
+    size_t len;
+    state_init(&s);
+    state_init(&copy);
+    s.rules = version;
+    assert_int_equal(state_encode(&s, &data, &len), 0);
+    const int r = state_decode(&copy, data, len, NULL);
+    mem_free(data);
+    state_fini(&copy);
+    state_fini(&s);
+    return r;
+}
+
+static void test_state_of_a_newer_release_is_refused(void **) {
+    assert_int_equal(decode_state_of_version(STATE_VERSION_PREVIOUS), 0);
+    assert_int_equal(decode_state_of_version(STATE_VERSION_NEWEST), 0);
+    assert_int_equal(decode_state_of_version(STATE_VERSION_NEWEST + 1), -ENOTSUP);
 }
 
 static void test_the_newest_logins_are_kept(void **state) {
@@ -648,6 +670,7 @@ int main(void) {
         cmocka_unit_test(test_a_dependency_that_stays_behind_is_not_missed),
         cmocka_unit_test(test_a_part_written_again_is_no_new_revision),
         cmocka_unit_test(test_a_new_login_is_no_new_revision),
+        cmocka_unit_test(test_state_of_a_newer_release_is_refused),
         cmocka_unit_test(test_the_newest_logins_are_kept),
         cmocka_unit_test(test_names_of_images_are_bounded_and_outlive_a_start),
         cmocka_unit_test(test_unhashed_fields_keep_the_released_hash),
