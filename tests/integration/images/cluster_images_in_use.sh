@@ -12,6 +12,8 @@ services:
     deploy: {placement: {constraints: [node.hostname==m4]}}
 YAML
 cluster_new 4
+# Drained nodes get no second copy, which would arrive at any moment, and without tags.
+for node in m1 m2; do expect_code 0 on 1 orlop node drain $node; done
 expect_code 0 on 3 orlop image import "$images/busybox.tar" first
 id=$(on 1 orlop image ls -q)
 expect_code 0 on 1 orlop up
