@@ -59,12 +59,12 @@ node_cgroups() { find /sys/fs/cgroup -path "*/$(node_cgroup)*" "$@" 2>/dev/null;
 node_processes() { node_cgroups -name cgroup.procs -exec cat {} + | sort -u; }
 # Every process at once, as a power cut does it.
 node_kill() {
-    local r p
-    r=$(for r in anchor keeper proxy scheduler agent; do holder $r; done)
-    # shellcheck disable=SC2086
-    [ -z "$r" ] || kill -STOP $r # a keeper that sees its anchor die before it would start another
-    # shellcheck disable=SC2086
-    [ -z "$r" ] || kill -KILL $r
+    local r p daemons=()
+    # A keeper that sees its anchor die would start another, so all stop first. A busy /proc/locks can omit one, so it is read again.
+    for r in anchor keeper proxy scheduler agent anchor keeper proxy scheduler agent; do
+        p=$(holder $r) && [ -n "$p" ] && kill -STOP "$p" && daemons+=("$p")
+    done
+    [ ${#daemons[@]} = 0 ] || kill -KILL "${daemons[@]}" 2>/dev/null
     for p in $(node_processes) $(pgrep -f "haproxy -db -C $ORLOP_RUN_DIR/routes "); do kill -9 "$p" 2>/dev/null; done
     for p in $(node_cgroups -name freezer.state); do echo THAWED 2>/dev/null >"$p"; done # cgroup v1 keeps even the killed
     none() { [ -z "$(node_processes)" ]; }
