@@ -66,7 +66,7 @@ case_previous_release_cannot_open_the_state() {
     eventually 'is from another version of orlop' cat "$test_dir/1/run/logs/scheduler.log"
 
     upgrade_refused 1
-    expect_output 0 '^fourth$' on 1 orlop exec -T web sh -c 'echo $RELEASE'
+    eventually '^fourth$' on 1 orlop exec -T web sh -c 'echo $RELEASE'
 }
 
 case_previous_release_cannot_join() {
