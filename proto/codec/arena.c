@@ -80,7 +80,7 @@ char *arena_strndup(struct arena *a, const char *s, size_t n) {
 
 void *pb_new_untyped(struct arena *a, const ProtobufCMessageDescriptor *desc) {
     ProtobufCMessage *m = arena_alloc(a, desc->sizeof_message);
-    if (m) desc->message_init(m);
+    if (m) protobuf_c_message_init(desc, m);
     return m;
 }
 
