@@ -52,13 +52,17 @@ static void apply_app(struct buf *b, const char *app) {
     buf_printf(b, "$ service db net=default image=db:%u\n", random_below(2));
     buf_printf(b, "$ service migrate net=default%s needs=db:started\n", joins ? " net=door" : "");
     const char *update = pick(updates, array_len(updates));
+    /* One draw for each statement: compilers evaluate arguments in different orders, and a seed must give one script. */
+    const uint32_t tag = random_below(3);
+    const char *image = random_below(4) ? "api" : "bad";
     buf_printf(b, "$ service api net=default replicas=%u image=%s:%u needs=migrate:completed%s\n",
-               strstr(update, "global") ? 1 : random_below(4), random_below(4) ? "api" : "bad",
-               random_below(3), update);
-    if (random_below(4))
+               strstr(update, "global") ? 1 : random_below(4), image, tag, update);
+    if (random_below(4)) {
+        const char *condition = pick(conditions, 3);
+        const uint32_t web_tag = random_below(2);
         buf_printf(b, "$ service web net=default%s replicas=%u image=web:%u needs=api:%s\n",
-                   joins ? " net=door" : "", 1 + random_below(3), random_below(2),
-                   pick(conditions, 3));
+                   joins ? " net=door" : "", 1 + random_below(3), web_tag, condition);
+    }
     buf_printf(b, "$ apply %s%s\n", app, pick(forced, array_len(forced)));
 }
 
@@ -82,8 +86,9 @@ static void say(struct buf *b, const char *app) {
                                         "stopping",
                                         "running attempt=2",
                                         "running attempt=3 healthy"};
-    buf_printf(b, "$ maybe %s-%s-%u %s\n", app, pick(services, 4), 1 + random_below(3),
-               pick(words, array_len(words)));
+    const char *report = pick(words, array_len(words));
+    const uint32_t slot = 1 + random_below(3);
+    buf_printf(b, "$ maybe %s-%s-%u %s\n", app, pick(services, 4), slot, report);
 }
 
 static uint32_t nodes;
@@ -105,9 +110,11 @@ static void step(struct buf *b) {
     case 3:
         buf_printf(b, "$ remove %s%s\n", app, random_below(2) ? " leave" : "");
         break;
-    case 4:
-        buf_printf(b, "$ %s n%u\n", random_below(2) ? "down" : "up", 1 + random_below(nodes));
+    case 4: {
+        const uint32_t node = 1 + random_below(nodes);
+        buf_printf(b, "$ %s n%u\n", random_below(2) ? "down" : "up", node);
         break;
+    }
     case 5:
         buf_printf(b, "$ time +%u\n", random_below(150000));
         break;
@@ -132,9 +139,11 @@ static void step(struct buf *b) {
     case 12:
         buf_puts(b, "$ plan\n");
         break;
-    case 17:
-        buf_printf(b, "$ mode n%u %s\n", 1 + random_below(nodes), pick(modes, 3));
+    case 17: {
+        const char *mode = pick(modes, 3);
+        buf_printf(b, "$ mode n%u %s\n", 1 + random_below(nodes), mode);
         break;
+    }
     default:
         say(b, app);
         break;
