@@ -233,7 +233,7 @@ int address_explain_exhaustion(struct plan *p, const struct network *n, struct e
     }
     char text[STR_IPV4_MAX];
     struct err against = {0};
-    if (net_may_grow(p->s, n, n->prefix_len - 1, &against) == -EBUSY)
+    if (net_should_grow(p->s, n, n->prefix_len - 1, &against) == -EBUSY)
         return err_say(
             why, -ENOSPC,
             "network %s has no free address: %s/%u has room for %u containers, and cannot grow: %s",

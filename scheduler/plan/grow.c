@@ -10,7 +10,7 @@ static uint32_t next_prefix_len(const struct state *s, const struct app *a, cons
     uint64_t tasks = net_tasks_wanted(s, a, key);
     uint32_t wanted = net_prefix_len_for(s, tasks > n->n_users ? tasks : n->n_users);
     uint32_t len = n->prefix_len;
-    while (len > wanted && net_may_grow(s, n, len - 1, NULL) == 0) len--;
+    while (len > wanted && net_should_grow(s, n, len - 1, NULL) == 0) len--;
     return len;
 }
 

@@ -38,6 +38,18 @@ int net_may_grow(const struct state *s, const struct network *n, uint32_t prefix
     return r < 0 ? r : check_no_vm_blocks_growth(s, n, why);
 }
 
+/* A candidate that has dropped `subnet` may still fail, and could then not be reverted. */
+int net_should_grow(const struct state *s, const struct network *n, uint32_t prefix_len,
+                    struct err *why) {
+    const int r = net_may_grow(s, n, prefix_len, why);
+    const struct releases *release = !r && n->app ? &n->app->release : NULL;
+    const Orlop__Network *accepted =
+        release && release->candidate ? spec_network(release->accepted, n->key) : NULL;
+    if (!accepted || !*accepted->subnet) return r;
+    return err_say(why, -EBUSY,
+                   "the accepted release has its `subnet`; remove that in a release of its own");
+}
+
 int apply__network_grow(struct state *s, const Orlop__EntryNetworkGrow *e, struct err *why) {
     char text[POOLS_CIDR_MAX];
     struct network *n = state_network(s, e->network);

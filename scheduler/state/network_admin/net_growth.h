@@ -13,4 +13,8 @@ must_use int net_may_grow(const struct state *s, const struct network *n, uint32
 must_use int apply__network_grow(struct state *s, const Orlop__EntryNetworkGrow *e,
                                  struct err *why);
 
+/* The same for the planner, which also keeps the network as the accepted release needs it. */
+must_use int net_should_grow(const struct state *s, const struct network *n, uint32_t prefix_len,
+                             struct err *why);
+
 #endif
