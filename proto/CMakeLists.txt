@@ -40,7 +40,7 @@ add_subdirectory(bus)
 
 target_sources(orlop_proto PRIVATE model/docker_socket.c model/memory_shortage.c model/microvm.c validate/route.c validate/route_options.c validate/route_regex.c model/tenant_index.c)
 target_sources(orlop_proto PRIVATE validate/check_canary.c model/request_counts.c validate/check_periodic.c validate/check_snapshot.c model/schedule.c model/zone.c)
-target_sources(orlop_proto PRIVATE validate/snapshot_file.c model/revision.c model/rollback_effects.c model/service_diff.c)
+target_sources(orlop_proto PRIVATE validate/snapshot_file.c model/revision.c model/consequence.c model/data_mount.c model/origin.c model/service_diff.c)
 target_sources(orlop_proto PRIVATE model/egress.c model/macvlan.c model/backup.c model/credentials_file.c model/series.c model/standby.c)
 target_sources(orlop_proto PRIVATE model/upgrade.c model/tenant_image.c model/built_image.c validate/build_permission.c validate/host_access.c validate/variables.c)
 

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "consent.h"
 #include "failover.h"
 #include "proto/base/buf.h"
 #include "proto/base/clock.h"
@@ -434,12 +435,39 @@ int client_stream(struct client *c, uint32_t method, const ProtobufCMessage *req
 }
 
 /* Messages of one type put behind each other are one message, repeated fields joined. */
+static int collect_response(struct client *c, uint32_t method, const ProtobufCMessage *request,
+                            struct buf *all, struct err *err) {
+    Orlop__Consent **field = consent_field(request);
+    const bool sets_consent = field && !*field;
+    for (;;) {
+        if (sets_consent) *field = consent_current();
+        buf_reset(all);
+        int r = client_stream(c, method, request, collect, all, err);
+        if (sets_consent) *field = NULL;
+        if (!all->len || (!field && method != ORLOP__METHOD__DRY_RUN)) return r;
+
+        /* Every response has its consequences under the same number, so this type can read them from any. */
+        SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+        const Orlop__Consequences *m =
+            arena_unpack(&a, &orlop__consequences__descriptor, buf_str(all), all->len);
+        if (m && r == 0) consent_print_reports(m->consequences, m->n_consequences);
+        if (r == 0 && method_is_public_write(method)) consent_forget_plan();
+        if (r == 0 || !m) return r;
+
+        struct err failure = err ? *err : (struct err){.code = r};
+        r = consent_handle_failure(m, &failure);
+        if (err) *err = r ? failure : (struct err){0};
+        if (r < 0) return r;
+        uv_update_time(&c->loop); /* the question has blocked the loop */
+    }
+}
+
 static int ask_once(struct client *c, uint32_t method, const ProtobufCMessage *request,
                     const ProtobufCMessageDescriptor *desc, struct arena *a, void **ret,
                     struct err *err) {
     struct buf all;
     buf_init(&all, CLIENT_RESPONSE_MAX);
-    int r = client_stream(c, method, request, collect, &all, err);
+    int r = collect_response(c, method, request, &all, err);
     if (r == 0) {
         *ret = arena_unpack(a, desc, buf_str(&all), all.len);
         if (!*ret) r = err_say(err, -EBADMSG, "the scheduler's response is malformed");

@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "consent.h"
 #include "proto/base/mem.h"
 
 void dry_run_print(const char *kind, const char *name, const char *fmt, ...) {
@@ -42,6 +43,13 @@ static void print_change(const Orlop__DryRunChange *e, bool image_may_change) {
                   e->text);
 }
 
+static const ProtobufCMessage *request_in(const Orlop__DryRunRequest *q) {
+    if (q->apply) return &q->apply->base;
+    if (q->remove) return &q->remove->base;
+    if (q->scale) return &q->scale->base;
+    return q->life ? &q->life->base : &q->rollback->base;
+}
+
 int dry_run_preview(struct client *c, const Orlop__DryRunRequest *q) {
     return dry_run_preview_unknown_images(c, q, NULL);
 }
@@ -52,7 +60,10 @@ int dry_run_preview_unknown_images(struct client *c, const Orlop__DryRunRequest 
     Orlop__DryRunRequest checked = *q;
     checked.preflight = true;
     Orlop__DryRunAnswer *answer;
+    Orlop__Consent **consent = consent_field(request_in(q));
+    *consent = consent_current();
     int r = client_call(c, ORLOP__METHOD__DRY_RUN, &checked, &a, &answer);
+    *consent = NULL;
     const Orlop__DryRunAnswer *m = r ? NULL : answer;
     for (size_t i = 0; m && i < m->n_changes; i++) {
         const Orlop__DryRunChange *e = m->changes[i];
@@ -61,9 +72,9 @@ int dry_run_preview_unknown_images(struct client *c, const Orlop__DryRunRequest 
         if (*e->error) dry_run_print("Container", e->name, "Error: %s", e->error);
         if (*e->error) r = EXIT_FAILED;
     }
-    for (size_t i = 0; m && i < m->n_warnings; i++) {
-        str_make_printable(str_writable(m->warnings[i]), "");
-        fprintf(stderr, "orlop: warning: %s\n", m->warnings[i]);
-    }
-    return r;
+    if (!m || !consent_print_refused(m->consequences, m->n_consequences)) return r;
+
+    struct err err = {0};
+    (void) consent_explain_refusal(m->consequences, m->n_consequences, &err);
+    return cli_fail(EXIT_FAILED, "%s", err.text);
 }

@@ -80,5 +80,6 @@ int cli_dispatch(int argc, char **argv, const struct simulator *simulator) {
     strv_fini(&cli.project.files);
     strv_fini(&cli.project.env_files);
     strv_fini(&cli.project.profiles);
+    strv_fini(&cli.allow);
     return mode_translate_exit_code(&cli, flush_stdout_and_check_errors(args_exit(r)));
 }

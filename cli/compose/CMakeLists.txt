@@ -6,7 +6,7 @@ add_library(orlop_compose STATIC builds.c watch.c canon.c canon_service.c check.
   traefik_labels.c traefik_merge.c traefik_middlewares.c traefik_redirect.c
   manifest_ports.c manifest_runtime.c manifest_seccomp.c manifest_service.c merge.c network_options.c node.c normalize.c owner.c path.c pin.c ports.c print.c
   profiles.c unsupported.c resolve.c scalar.c schema.c schema_extension.c select.c validate.c values.c variables.c
-  manifest_pre_start.c pre_start.c sops.c sops_env.c stored.c volumes.c yaml.c)
+  manifest_pre_start.c pre_start.c sops.c sops_env.c origins.c stored.c volumes.c yaml.c)
 target_link_libraries(orlop_compose PUBLIC orlop_options orlop_base orlop_proto PkgConfig::yaml_0_1
   PkgConfig::jansson PkgConfig::libcrypto m)
 target_include_directories(orlop_compose PUBLIC ${PROJECT_SOURCE_DIR})

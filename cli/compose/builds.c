@@ -133,7 +133,7 @@ static void add_secret(struct compose_project *c, struct compose_build *b,
     else if (file)
         s->file = text_or_expanded_path(c, file);
     if (s->file) refuse_encrypted_file(c, file, s->file);
-    if (env) s->value = cf_env_get(cf_file(c, env->file)->env, env->s);
+    if (env) s->value = cf_variable(c, cf_file(c, env->file)->env, env->s, env);
     if (env && !s->value)
         cf_issue(c, env, "environment", "environment variable \"%.100s\" is not set", env->s);
     if (!file && !env) cf_refuse(c, use, "a build secret needs `file` or `environment`");

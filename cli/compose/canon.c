@@ -119,16 +119,10 @@ static bool env_key_ok(struct compose_project *c, const char *key, const struct 
     return good;
 }
 
-static const char *env_value(struct compose_project *c, const char *key, const char *value,
-                             const struct cf_node *at) {
-    return value ? value : cf_utf8(c, key, cf_env_get(cf_file(c, at->file)->env, key), at);
-}
-
 static void env_pair(struct compose_project *c, struct cf_node *map, const char *key,
                      const char *value, const struct cf_node *at) {
     if (!env_key_ok(c, key, at)) return;
-    const char *v = env_value(c, key, value, at);
-    cf_put(c, map, key, v ? cf_new_str(c, v, at) : cf_new(c, CF_NULL, at));
+    cf_put(c, map, key, value ? cf_new_str(c, value, at) : cf_pass_variable(c, key, at));
 }
 
 struct cf_node *cf_canon_env(struct compose_project *c, const struct cf_node *n,
@@ -140,8 +134,8 @@ struct cf_node *cf_canon_env(struct compose_project *c, const struct cf_node *n,
 static void arg_pair(struct compose_project *c, struct cf_node *map, const char *key,
                      const char *value, const struct cf_node *at) {
     if (!env_key_ok(c, key, at)) return;
-    const char *v = env_value(c, key, value, at);
-    if (v) cf_put(c, map, key, cf_new_str(c, v, at));
+    struct cf_node *n = value ? cf_new_str(c, value, at) : cf_pass_variable(c, key, at);
+    if (cf_is(n, CF_STR)) cf_put(c, map, key, n);
 }
 
 struct cf_node *cf_canon_args(struct compose_project *c, const struct cf_node *n,

@@ -61,10 +61,16 @@ struct cf_node {
     bool open : 1;         /* still being parsed */
     bool bad : 1;          /* already reported; later stages skip it */
     bool was_relative : 1; /* a path, before it was made absolute */
+    bool has_origin : 1;   /* it was computed from variables: cf_origin_of() */
+    bool of_env_file : 1;  /* a variable that a service's env file sets */
     uint32_t file;         /* number in the project's files */
     uint32_t line, column; /* of the key for a mapping's value, of the item in a list; 1-based */
     uint32_t n, cap;       /* entries or items */
-    uint32_t size, height; /* reading: nodes in this subtree, and levels */
+    union {
+        uint32_t size;   /* reading: nodes in this subtree */
+        uint32_t origin; /* afterwards, with `has_origin`: its index in the project's origins */
+    };
+    uint32_t height; /* reading: levels */
     union {
         bool b;
         uint64_t u;
@@ -157,7 +163,10 @@ struct compose_project {
     struct cf_stored_file *stored_files;
     size_t n_stored_files;
     bool stored_fetched, lacks_variables;
-    bool survey; /* as in the options, which end with the load */
+    bool shell_overrides, is_commit; /* from the options */
+    struct cf_node *origins;         /* a list: cf_origin_of() */
+    struct cf_node *used;            /* the names of the variables that were read */
+    bool survey;                     /* as in the options, which end with the load */
     struct cf_node *missing_variables, *missing_files; /* maps without values; NULL: none */
     bool name_is_guess;                                /* `name:` could not be interpolated */
     struct cf_node *inactive;                          /* services whose profiles are not active */
@@ -328,6 +337,18 @@ bool cf_dotenv_parse(struct compose_project *c, uint32_t file, const char *text,
 /* sops_env.c: the same for an encrypted FILE. */
 bool cf_dotenv_load_encrypted(struct compose_project *c, uint32_t file, const struct cf_env *env,
                               bool raw, struct cf_node *vars);
+
+/* interpolate.c. The value of a variable that AT uses, or NULL. */
+const char *cf_variable(struct compose_project *c, const struct cf_env *env, const char *name,
+                        const struct cf_node *at);
+/* A string with the value of NAME, or a null if it is unset, for a key that passes the variable on. */
+struct cf_node *cf_pass_variable(struct compose_project *c, const char *name,
+                                 const struct cf_node *at);
+/* NULL, or the "text" that N had before its interpolation, and the values of its "variables". N may be NULL. */
+const struct cf_node *cf_origin_of(const struct compose_project *c, const struct cf_node *n);
+/* Interpolates S, and records the origin in N. NULL after an error. */
+const char *cf_interpolate_into(struct compose_project *c, const char *s, const struct cf_env *env,
+                                struct cf_node *n);
 
 /* stored.c. Asks for the variables of APP, unless that was done. True: env_stored has got some. */
 bool cf_stored_fetch(struct compose_project *c, const char *app);

@@ -8,6 +8,7 @@
 #include <stddef.h>
 #include <stdio.h>
 
+#include "api.pb-c.h"
 #include "manifest.pb-c.h"
 #include "proto/base/str.h"
 #include "proto/codec/arena.h"
@@ -61,8 +62,10 @@ struct compose_options {
     enum compose_sops_values sops_values; /* the default can be changed with ORLOP_SOPS_VALUES */
     compose_stored_fn *stored;            /* called at most once; may be NULL */
     void *stored_ctx;
-    const char *commit;     /* for ${ORLOP_COMMIT} and ${ORLOP_COMMIT_SHORT}; may be NULL */
-    bool hide_host;         /* ignore `environ`, and let ${PWD} be "." */
+    const char *commit; /* for ${ORLOP_COMMIT} and ${ORLOP_COMMIT_SHORT}; may be NULL */
+    bool hide_host;     /* ignore `environ`, and let ${PWD} be "." */
+    bool
+        shell_overrides; /* a variable of the process replaces a stored one, instead of being an error */
     bool stay_in_directory; /* look for the Compose file only in the working directory */
     bool no_interpolate, no_path_resolution, no_env_resolution, no_consistency;
     bool
@@ -104,6 +107,10 @@ void compose_freeze_writable_files(const struct compose_options *o);
 size_t compose_issues(const struct compose_project *p, const struct compose_issue **ret);
 /* Whether a variable or a file was missing that the cluster could store, so that the errors may be due to that. */
 bool compose_lacks_variables(const struct compose_project *p);
+/* Whether the files have read the variable NAME, other than by passing a whole env file on. */
+bool compose_uses_variable(const struct compose_project *p, const char *name);
+/* Whether a Compose file of P has TEXT. Env files and secrets do not count. */
+bool compose_files_contain(const struct compose_project *p, const char *text);
 /* List the unset variables that have no default, and after a survey the env and secret files that do not exist. -ENOMEM. */
 must_use int compose_missing_variables(const struct compose_project *p, struct strv *ret);
 must_use int compose_missing_files(const struct compose_project *p, struct strv *ret);
@@ -128,6 +135,9 @@ must_use int compose_profiles(const struct compose_project *p, struct strv *ret)
 must_use int compose_services(const struct compose_project *p, struct strv *ret);
 /* Lists the services excluded by profiles or by selection. */
 must_use int compose_inactive(const struct compose_project *p, struct strv *ret);
+/* Sets TO->origins for the services of TO->app, which is P's manifest, with memory from A. Skips those that have one. */
+must_use int compose_origins(struct compose_project *p, struct arena *a,
+                             Orlop__AppApplyRequest *to);
 /* Lists the services with network priorities, whose network order is significant. -ENOMEM. */
 must_use int compose_ranked(const struct compose_project *p, struct strv *ret);
 bool compose_has_volume(const struct compose_project *p, const char *key);

@@ -13,8 +13,8 @@ struct dotenv {
     const struct cf_env *env; /* the environment, then the keys so far */
     struct cf_node *vars;
     const char *p, *end;
+    struct cf_node expanded; /* has the origin of the current value */
 };
-
 static bool bad(struct dotenv *d, const char *text) {
     cf_issue_at(d->c, d->file, d->line, 1, "env-file", text);
     return false;
@@ -112,8 +112,8 @@ static const char *key(struct dotenv *d, bool *ret_bare) {
 }
 
 static const char *expanded(struct dotenv *d, const char *s) {
-    struct cf_node at = {.file = d->file, .line = d->line, .column = 1};
-    return cf_interpolate(d->c, s, d->env, &at);
+    d->expanded = (struct cf_node){.file = d->file, .line = d->line, .column = 1};
+    return cf_interpolate_into(d->c, s, d->env, &d->expanded);
 }
 
 static const char *unquoted(struct dotenv *d) {
@@ -206,16 +206,19 @@ static bool entry(struct dotenv *d, bool is_raw) {
     struct cf_node at = {.file = d->file, .line = d->line, .column = 1};
     const char *k = key(d, &bare);
     if (!k) return false;
-    const char *v = bare ? cf_env_get(d->env, k) : value(d, is_raw);
+    d->expanded.has_origin = false;
+    const char *v = bare ? cf_variable(d->c, d->env, k, &at) : value(d, is_raw);
     if (!v) return bare;
     v = cf_utf8(d->c, k, v, &at);
+    at.has_origin = d->expanded.has_origin;
+    at.origin = d->expanded.origin;
     cf_put(d->c, d->vars, k, cf_new_str(d->c, v, &at));
     return true;
 }
 
 bool cf_dotenv_parse(struct compose_project *c, uint32_t file, const char *text, size_t len,
                      const struct cf_env *env, bool is_raw, struct cf_node *vars) {
-    struct dotenv d = {c, file, 1, cf_env_append(c, env, vars), vars, text, text + len};
+    struct dotenv d = {c, file, 1, cf_env_append(c, env, vars), vars, text, text + len, {0}};
     if (memchr(text, '\0', len)) return bad(&d, "a NUL byte");
     d.p = text_skip_bom(text); /* SOPS keeps the mark in decrypted text */
     while (statement(&d))

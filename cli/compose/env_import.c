@@ -36,14 +36,29 @@ static void parse_file(struct compose_project *c, int64_t file, struct cf_node *
     (void) cf_dotenv(c, (uint32_t) file, NULL, false, vars); /* issues are counted */
 }
 
-static void add_variable(struct compose_project *c, const struct import *x, const char *name,
-                         const char *value) {
+/* The text of the variable NAME, if that gives its value again with the stored variables. Otherwise "". */
+static const char *expression_of(struct compose_project *c, const struct cf_node *vars,
+                                 const char *name) {
+    const struct cf_node *origin = cf_origin_of(c, cf_get(vars, name));
+    const struct cf_node *used = cf_get(origin, "variables");
+    for (uint32_t i = 0; used && i < used->n; i++) {
+        const char *key = used->entries[i].key;
+        const char *then = cf_get_str(used, key), *now = cf_get_str(vars, key);
+        const bool is_same = then && now ? str_eq(then, now) : then == now;
+        if (!is_same || str_eq(key, name) || variable_selects_project(key)) return "";
+    }
+    return origin ? cf_get_str(origin, "text") : "";
+}
+
+static void add_variable(struct compose_project *c, const struct import *x,
+                         const struct cf_node *vars, const char *name) {
     Orlop__Variable *v = arena_alloc(x->arena, sizeof *v);
     if (!v) cf_no_memory(c);
     orlop__variable__init(v);
     v->name = arena_strdup(x->arena, name);
-    v->value = arena_strdup(x->arena, value);
-    if (!v->name || !v->value) cf_no_memory(c);
+    v->value = arena_strdup(x->arena, cf_get_str(vars, name));
+    v->expression = arena_strdup(x->arena, expression_of(c, vars, name));
+    if (!v->name || !v->value || !v->expression) cf_no_memory(c);
     x->to->set[x->to->n_set++] = v;
 }
 
@@ -66,7 +81,7 @@ static void import_files(struct compose_project *c, void *arg) {
             cf_warn(c, NULL, "not-stored", "%s is not stored, because it selects the project",
                     name);
         else
-            add_variable(c, x, name, vars->entries[i].value->s);
+            add_variable(c, x, vars, name);
     }
 }
 

@@ -186,7 +186,7 @@ static bool parse_dotenv_again(struct compose_project *c) {
         if (!is_of_env_file) c->issues[kept++] = c->issues[i];
     }
     c->n_issues = kept;
-    c->unset = c->missing_variables = NULL;
+    c->unset = c->missing_variables = c->used = NULL;
     c->lacks_variables = false;
     return parse_dotenv(c);
 }

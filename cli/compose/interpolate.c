@@ -8,6 +8,7 @@
 enum { WORDS = 64 }; /* ${A:-${B:-...}} deep */
 
 struct interp {
+    struct cf_node *variables; /* those that it has read, with their values */
     struct compose_project *c;
     const struct cf_env *env;
     const struct cf_node *at;
@@ -46,6 +47,41 @@ const struct cf_env *cf_env_append(struct compose_project *c, const struct cf_en
     e->vars = env ? env->vars : vars;
     e->next = env ? cf_env_append(c, env->next, vars) : NULL;
     return e;
+}
+
+/* A variable that was exported for local work must not replace production's. */
+static void check_shell_agrees(struct compose_project *c, const char *name,
+                               const struct cf_node *at) {
+    const char *shell = cf_get_str(c->environ, name),
+               *stored = cf_get_str(c->env_stored.vars, name);
+    if (!shell || !stored || str_eq(shell, stored) || c->shell_overrides || c->is_commit) return;
+
+    const char *named = c->env_files_named ? cf_get_str(c->env_dot.vars, name) : NULL;
+    if (!named || !str_eq(named, shell))
+        cf_issue(c, at, "variable-conflict",
+                 "variable %.100s is set in your shell, and the app stores another value; unset "
+                 "it, or pass it with --env-file",
+                 name);
+}
+
+const char *cf_variable(struct compose_project *c, const struct cf_env *env, const char *name,
+                        const struct cf_node *at) {
+    if (!c->used) c->used = cf_new(c, CF_MAP, NULL);
+    if (!cf_get(c->used, name)) {
+        cf_put(c, c->used, name, cf_new(c, CF_NULL, NULL));
+        check_shell_agrees(c, name, at);
+    }
+    return cf_env_get(env, name);
+}
+
+static const char *read_variable(struct interp *x, const char *name) {
+    if (x->note) return cf_env_get(x->env, name);
+    const char *value = cf_variable(x->c, x->env, name, x->at);
+    if (!x->variables) x->variables = cf_new(x->c, CF_MAP, NULL);
+    if (!cf_get(x->variables, name))
+        cf_put(x->c, x->variables, name,
+               value ? cf_new_str(x->c, value, NULL) : cf_new(x->c, CF_NULL, NULL));
+    return value;
 }
 
 static size_t name_length(const char *s, size_t n) {
@@ -101,8 +137,13 @@ static void note(struct interp *x, const char *name, char op, const char *word, 
     if (key && !cf_get(v, key)) cf_put(c, v, key, cf_new_str(c, cf_strndup(c, word, len), NULL));
 }
 
-/* Valid as a port, a number, a tag and a word. */
-static const char survey_value[] = "1";
+/* Valid as a port, a number, a tag and a word. At the start of a mount it is a host path, which needs an approval. */
+static const char *survey_value(const struct interp *x, const struct cf_text *before) {
+    const char *path = cf_path(x->c);
+    const bool is_mount = str_starts(path, "services.") && strstr(path, ".volumes[");
+    return is_mount && !before->len && (str_ends(path, "]") || str_ends(path, ".source")) ? "/unset"
+                                                                                          : "1";
+}
 
 /* What is empty for want of it may be refused far from here. */
 static void say_unset(struct interp *x, const char *name, bool in_braces) {
@@ -136,7 +177,7 @@ static bool braced(struct interp *x, const char *s, size_t n, struct cf_text *ou
     size_t len = name_length(s, n);
     if (!len) return invalid(x, s - 2, n + 3);
     const char *name = cf_strndup(x->c, s, len);
-    const char *value = cf_env_get(x->env, name);
+    const char *value = read_variable(x, name);
     const char *w = "";
     if (len < n) {
         bool empty_is_unset = s[len] == ':';
@@ -150,13 +191,13 @@ static bool braced(struct interp *x, const char *s, size_t n, struct cf_text *ou
             op == '+' ? set : !set; /* as a shell: else it may ask for what is not there */
         if ((wanted || x->note) && !word(x, s + at + 1, n - at - 1, &w)) return false;
         if (op == '?' && !set && !x->note && !missing(x, name, w)) return false;
-        if (op == '?' && !set && x->c->survey) value = survey_value;
+        if (op == '?' && !set && x->c->survey) value = survey_value(x, out);
         if (op != '?' && wanted) value = w;
     } else if (x->note) {
         note(x, name, 0, "", 0);
     } else if (!value) {
         say_unset(x, name, true);
-        if (x->c->survey) value = survey_value;
+        if (x->c->survey) value = survey_value(x, out);
     }
     value = cf_utf8(x->c, name, value, x->at);
     if (value) cf_text_add(x->c, out, value, strlen(value));
@@ -177,7 +218,7 @@ static bool dollar(struct interp *x, const char *s, size_t n, struct cf_text *ou
     } else {
         size_t len = name_length(s + 1, n - 1);
         if (len) {
-            const char *name = cf_strndup(x->c, s + 1, len), *v = cf_env_get(x->env, name);
+            const char *name = cf_strndup(x->c, s + 1, len), *v = read_variable(x, name);
             if (x->note) note(x, name, 0, "", 0);
             if (!v) say_unset(x, name, false);
             v = cf_utf8(x->c, name, v, x->at);
@@ -211,9 +252,43 @@ const char *cf_interpolate(struct compose_project *c, const char *s, const struc
     return expand(&x, s, strlen(s), &out) ? cf_text_str(c, &out) : NULL;
 }
 
+static void set_origin(struct compose_project *c, struct cf_node *n, const char *text,
+                       struct cf_node *variables) {
+    struct cf_node *origin = cf_new(c, CF_MAP, NULL);
+    cf_put(c, origin, "text", cf_new_str(c, text, NULL));
+    cf_put(c, origin, "variables", variables);
+    if (!c->origins) c->origins = cf_new(c, CF_SEQ, NULL);
+    n->has_origin = true;
+    n->origin = c->origins->n;
+    cf_push(c, c->origins, origin);
+}
+
+const struct cf_node *cf_origin_of(const struct compose_project *c, const struct cf_node *n) {
+    return n && n->has_origin ? c->origins->items[n->origin] : NULL;
+}
+
+const char *cf_interpolate_into(struct compose_project *c, const char *s, const struct cf_env *env,
+                                struct cf_node *n) {
+    if (!strchr(s, '$')) return s;
+    struct interp x = {.c = c, .env = env, .at = n};
+    struct cf_text out = {0};
+    if (!expand(&x, s, strlen(s), &out)) return NULL;
+    if (x.variables) set_origin(c, n, s, x.variables);
+    return cf_text_str(c, &out);
+}
+
+struct cf_node *cf_pass_variable(struct compose_project *c, const char *name,
+                                 const struct cf_node *at) {
+    struct interp x = {.c = c, .env = cf_file(c, at->file)->env, .at = at};
+    const char *value = cf_utf8(c, name, read_variable(&x, name), at);
+    struct cf_node *n = value ? cf_new_str(c, value, at) : cf_new(c, CF_NULL, at);
+    set_origin(c, n, cf_printf(c, "${%s}", name), x.variables);
+    return n;
+}
+
 void cf_interpolate_tree(struct compose_project *c, struct cf_node *n, const struct cf_env *env) {
     if (n->kind == CF_STR) {
-        const char *s = cf_interpolate(c, n->s, env, n);
+        const char *s = cf_interpolate_into(c, n->s, env, n);
         if (s)
             n->s = s;
         else

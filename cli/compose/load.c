@@ -190,6 +190,8 @@ int compose_load(const struct compose_options *o, struct compose_project **ret) 
     c->permissive = o->permissive;
     c->uninterpolated = o->no_interpolate;
     c->survey = o->survey;
+    c->shell_overrides = o->shell_overrides;
+    c->is_commit = o->commit != NULL;
     int r = cf_guard(c, load, NULL);
     cf_sort_issues(c);
     if (r < 0) cf_no_memory_issue(c);

@@ -21,6 +21,9 @@ void cf_m_canary(struct cf_manifest *m, Orlop__Service *s, const struct cf_node 
     orlop__canary__init(c);
     c->percent = DEFAULT_PERCENT;
     c->duration_ms = cf_get(n, "duration") ? cf_m_ms(m, n, "duration") : DEFAULT_DURATION_MS;
+    const struct cf_node *least = cf_get(n, "min_requests");
+    c->has_min_requests = least != NULL;
+    if (least) c->min_requests = (uint32_t) cf_m_amount(m, least, "min_requests", UINT32_MAX);
     if (share && !parse_percent(m, share->s, &c->percent))
         cf_issue(m->c, share, "value",
                  "invalid share \"%.40s\": use a whole percentage such as 10%%", share->s);

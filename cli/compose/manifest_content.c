@@ -61,7 +61,7 @@ static void read_content(struct cf_manifest *m, Orlop__Content *o, const struct 
     else if (file && !(is_secret && cf_survey_lacks_file(m->c, file->s)))
         read_file(m, o, file);
     if (content) set_data(m, o, content->s, strlen(content->s));
-    const char *value = env ? cf_env_get(cf_file(m->c, env->file)->env, env->s) : NULL;
+    const char *value = env ? cf_variable(m->c, cf_file(m->c, env->file)->env, env->s, env) : NULL;
     if (value)
         set_data(m, o, value, strlen(value));
     else if (env && m->c->survey)

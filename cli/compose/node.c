@@ -132,6 +132,8 @@ struct cf_node *cf_new(struct compose_project *c, enum cf_kind kind, const struc
         n->file = at->file;
         n->line = at->line;
         n->column = at->column;
+        n->has_origin = at->has_origin;
+        if (at->has_origin) n->origin = at->origin;
     }
     return n;
 }

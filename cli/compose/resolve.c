@@ -71,6 +71,7 @@ static void resolve_environment(struct compose_project *c, struct cf_node *servi
         if (path) read_env_file(c, f, path, required, env, vars);
         if (!path && required) cf_issue(c, f, "env-file", "the path of this env file is empty");
     }
+    for (uint32_t i = 0; i < vars->n; i++) vars->entries[i].value->of_env_file = true;
     over(c, vars, own);
     if (vars->n) cf_put(c, service, "environment", vars);
     cf_del(service, "env_file");

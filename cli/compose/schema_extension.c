@@ -22,6 +22,8 @@ static const struct cf_key canary_keys[] = {
     {"share", .type = &t_text_number, .flags = CF_KEEP, DOES,
      .why = "the new revision's share of requests, up to `50%` (default `10%`)"},
     {"duration", DURATION, DOES, .why = "time until it is promoted (default `5m`)"},
+    {"min_requests", INT, .flags = CF_KEEP, DOES,
+     .why = "requests that it must serve before that (default 20)"},
 };
 static const struct cf_table canary_table = {KEYS(canary_keys), .closed = true};
 

@@ -14,6 +14,45 @@ static struct cf_stored_file copy_file(struct compose_project *c, const Orlop__V
     return (struct cf_stored_file){.path = cf_strdup(c, v->name), .data = data, .len = v->data.len};
 }
 
+/* Returns whether the value has changed. */
+static bool evaluate(struct compose_project *c, const Orlop__Variable *v, struct cf_node *vars,
+                     bool warns) {
+    const struct cf_env env = {.vars = vars};
+    struct cf_node *n = cf_get(vars, v->name);
+    const bool lacked = c->lacks_variables;
+    c->lacks_variables = false;
+    const char *value = cf_interpolate(c, cf_strdup(c, v->expression), &env, NULL);
+    if (c->lacks_variables && warns)
+        cf_warn(
+            c, NULL, "unset",
+            "the stored variable %.100s refers to one that is not stored: using an empty string",
+            v->name);
+    c->lacks_variables |= lacked;
+
+    if (!value || str_eq(value, n->s)) return false;
+    n->s = value;
+    return true;
+}
+
+/* Each pass follows one more level of references. */
+static void follow_references(struct compose_project *c, const Orlop__AppVariables *m,
+                              struct cf_node *vars) {
+    enum { LEVELS_MAX = 16 };
+    const size_t errors = c->n_errors;
+    const char *changed = "";
+    for (unsigned level = 0; changed && level <= LEVELS_MAX && c->n_errors == errors; level++) {
+        changed = NULL;
+        for (size_t i = 0; i < m->n_variables; i++) {
+            const Orlop__Variable *v = m->variables[i];
+            if (!v->file && *v->expression && evaluate(c, v, vars, level == 0)) changed = v->name;
+        }
+    }
+    if (changed && c->n_errors == errors)
+        cf_issue(c, NULL, "interpolation-invalid",
+                 "the stored variable %.100s refers to itself, or through more than %d others",
+                 changed, LEVELS_MAX);
+}
+
 bool cf_stored_fetch(struct compose_project *c, const char *app) {
     if (!c->options->stored || c->stored_fetched) return false;
     c->stored_fetched = true;
@@ -30,6 +69,7 @@ bool cf_stored_fetch(struct compose_project *c, const char *app) {
             cf_put(c, vars, cf_strdup(c, v->name), cf_new_str(c, cf_strdup(c, v->value), NULL));
     }
     c->env_stored.vars = vars;
+    follow_references(c, m, vars);
     return vars->n > 0;
 }
 
@@ -66,6 +106,19 @@ const struct cf_node *cf_stored_additions_to(struct compose_project *c, const ch
     const struct cf_node *vars = c->env_stored.vars;
     const bool applies = vars && vars->n && str_eq(cf_full_path(c, path), cf_full_path(c, ".env"));
     return applies ? vars : NULL;
+}
+
+bool compose_uses_variable(const struct compose_project *c, const char *name) {
+    return cf_get(c->used, name) != NULL;
+}
+
+bool compose_files_contain(const struct compose_project *c, const char *text) {
+    for (uint32_t i = 0; i < c->n_files; i++) {
+        const struct cf_file *f = c->files[i];
+        if (f->text && !f->private && !f->secret && memmem(f->text, f->len, text, strlen(text)))
+            return true;
+    }
+    return false;
 }
 
 bool compose_lacks_variables(const struct compose_project *c) {

@@ -4,10 +4,14 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
+#include "cli/client/consent.h"
 #include "duration.h"
+#include "mode.h"
 #include "output_style.h"
+#include "project.h"
 #include "proto/base/mem.h"
 #include "proto/base/nearest.h"
 
@@ -261,11 +265,40 @@ static void warn_of_unused_options(const struct parser *p, const struct project_
             fprintf(stderr, "orlop: warning: %s has no effect on this command\n", options[i].name);
 }
 
+/* The usage line says which operands are apps. Before SERVICE or among alternatives, the command must find out. */
+static int check_app_operands(const struct cli *cli, const struct usage *u,
+                              const struct args *args) {
+    const char *options = strstr(u->line, "[OPTIONS]");
+    const char *first =
+        strpbrk(options ? options + strlen("[OPTIONS]") : u->line, "ABCDEFGHIJKLMNOPQRSTUVWXYZ");
+    if (!first || !str_starts(first, "APP") || first[3] == '|' || str_starts(first, "APP] ["))
+        return 0;
+
+    const int n = str_starts(first, "APP...") ? args->n : MIN(args->n, 1);
+    int r = 0;
+    for (int i = 0; !r && i < n; i++) r = project_check_operand(cli, args->operands[i]);
+    return r;
+}
+
+static int give_consent(const struct cli *cli, const struct usage *u) {
+    struct err why = {0};
+    for (size_t i = 0; i < cli->allow.n; i++) {
+        if (consent_check_allow(cli->allow.v[i], &why) < 0) return args_error(u, "%s", why.text);
+        consent_allow(cli->allow.v[i]);
+    }
+    for (int kind = 0; mode_of(cli)->allows_harm && kind < CONSEQUENCE_HARMFUL_KINDS; kind++)
+        consent_allow_kind(kind);
+    return 0;
+}
+
 int args_parse(struct cli *cli, const struct usage *u, const struct opt *opts, bool project,
                int argc, char **argv, struct args *ret) {
     struct parser p = {.usage = u};
     for (const struct opt *o = opts; o && o->kind; o++) add(&p, *o);
     for (const struct opt *o = u->others; o && o->kind; o++) add(&p, *o);
+    if (u->may_harm)
+        add(&p, (struct opt){0, "allow", "KIND:OBJECT", OPT_LIST, &cli->allow,
+                             "accept a harmful consequence that would be refused"});
     add_common(&p, cli, project, u->dry_run);
     if (cli->reader) {
         cli->reader->verb(cli->reader->ctx, u, p.opts, p.n);
@@ -280,6 +313,8 @@ int args_parse(struct cli *cli, const struct usage *u, const struct opt *opts, b
     if (!r) r = check_operands(&p, ret);
     if (!r && cli->dry_run && !u->dry_run)
         r = args_error(u, "'%s' does not support --dry-run: nothing was done", argv[0]);
+    if (!r) r = check_app_operands(cli, u, ret);
+    if (!r && u->may_harm) r = give_consent(cli, u);
     if (!r && cli->called == CALLED_ORLOP) warn_of_unused_options(&p, &cli->project);
     return end(ret, r);
 }

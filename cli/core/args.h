@@ -37,6 +37,7 @@ struct usage {
     const char *examples; /* one command per line; NULL: none */
     int min, max;         /* operands; max -1: any number */
     bool stop_at_operand;
+    bool may_harm;            /* has --allow */
     bool dry_run;             /* supports --dry-run, or is read-only */
     const struct opt *others; /* rejected or ignored Docker options; may be NULL */
 };

@@ -12,6 +12,7 @@ static const struct mode modes[] = {
                         .version = "5.0.0",
                         .service_images = true,
                         .by_file = true,
+                        .allows_harm = true,
                         .docker_codes = true},
 };
 

@@ -13,7 +13,9 @@ struct mode {
     const char *version; /* emulated Compose version; NULL: Orlop's */
     bool service_images; /* pull and push take services, not images */
     bool by_file;        /* skip services that are not in the file, unless named */
-    bool docker_codes;   /* exit codes are Docker Compose's, not those of exit_codes.h */
+    bool
+        allows_harm; /* refuses no consequence; the shell's variables win, and `up` resets a count from `scale` */
+    bool docker_codes; /* exit codes are Docker Compose's, not those of exit_codes.h */
 };
 
 const struct mode *mode_of(const struct cli *cli);

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "mode.h"
 #include "proto/base/mem.h"
 
 static struct compose_options options_of(struct cli *cli, const struct compose_options *extra) {
@@ -17,6 +18,7 @@ static struct compose_options options_of(struct cli *cli, const struct compose_o
     o.project_name = cli->project.name;
     o.project_directory = cli->project.directory;
     o.environ = environ;
+    o.shell_overrides = mode_of(cli)->allows_harm;
     o.held = cli->held;
     return o;
 }
@@ -78,6 +80,12 @@ static int load_for_name(struct cli *cli, bool any, struct compose_project **ret
 static const char *given_name(const struct cli *cli) {
     const char *env = getenv("COMPOSE_PROJECT_NAME");
     return cli->project.name ? cli->project.name : str_empty(env) ? NULL : env;
+}
+
+int project_check_operand(const struct cli *cli, const char *app) {
+    if (!cli->project.name || str_eq(cli->project.name, app)) return 0;
+    return cli_fail(EXIT_USAGE, "-p names the app %s, but the command names %s; nothing was done",
+                    cli->project.name, app);
 }
 
 int project_app(struct cli *cli, bool any, char **ret_name) {

@@ -23,6 +23,8 @@ void project_freeze(struct cli *cli, const struct compose_options *extra);
  * means NULL: all apps. *ret_name is the caller's (mem_free). 0 or an exit code. */
 must_use int project_app(struct cli *cli, bool any, char **ret_name);
 
+/* Fails unless APP, an operand, agrees with -p. args_parse calls it for an operand that is always an app. 0 or an exit code. */
+must_use int project_check_operand(const struct cli *cli, const char *app);
 /* Finds the app's name and the project directory, which is NULL if there is no Compose file. Free both with mem_free.
  * Errors in the files count only if they hide either. Decrypts nothing if the name is given. 0 or an exit code. */
 must_use int project_locate(struct cli *cli, char **ret_name, char **ret_directory);

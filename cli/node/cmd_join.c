@@ -12,7 +12,6 @@
 #include "cli/client/pools.h"
 #include "cli/core/args.h"
 #include "cli/node/linux/anchor.h"
-#include "cli/operations/up/data_loss.h"
 #include "cli/output/prompt.h"
 #include "cli/output/render.h"
 #include "proto/base/buf.h"
@@ -97,7 +96,7 @@ static int fail_if_cluster_member(const struct join *j, bool schedules) {
 static int check_snapshot_loss(struct client *c, struct arena *a, const struct join *j) {
     Orlop__SnapListRequest q = ORLOP__SNAP_LIST_REQUEST__INIT;
     const Orlop__SnapListAnswer *list;
-    bool any = false, of_tenants = false;
+    bool any = false;
     if (has_other_nodes(c, a)) return 0; /* `node rm` checks the members of a cluster */
     q.everybody = true;
     int r = client_call(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST, &q, a, &list);
@@ -105,20 +104,15 @@ static int check_snapshot_loss(struct client *c, struct arena *a, const struct j
     for (size_t i = 0; i < list->n_snapshots; i++) {
         const Orlop__SnapInfo *m = list->snapshots[i];
         const struct tenant_id owner = tenant_of(m->app);
-        if (m->n_copies || m->automatic) continue;
-        if (owner.set) /* tenant snapshots need no --force, so existing scripts work */
-            render_message("orlop: warning: this deletes snapshot %s of tenant %s", m->name,
-                           owner.name);
-        else
-            render_message("this machine has the only copy of snapshot %s", m->name);
-        any |= !owner.set;
-        of_tenants |= owner.set;
+        if (m->n_copies) continue;
+        render_message("this machine has the only copy of snapshot %s%s%s%s", m->name,
+                       owner.set ? " of tenant " : "", owner.name,
+                       m->automatic ? ", with the data of removed containers" : "");
+        any = true;
     }
-    if (any && !j->force)
-        return cli_fail(EXIT_FAILED, "joining deletes these snapshots: save them with 'orlop "
-                                     "snapshot export', then join with --force");
-    const bool loses_data = data_loss_warn_snapshots(c, NULL, NULL, "") || of_tenants;
-    return loses_data && !j->force ? data_loss_wait_for_ctrl_c(c) : 0;
+    if (!any || j->force) return 0;
+    return cli_fail(EXIT_FAILED, "joining deletes these snapshots: save them with 'orlop snapshot "
+                                 "export', then join with --force");
 }
 
 /* A worker node and a removed scheduler cannot list apps. Neither has apps of its own. */

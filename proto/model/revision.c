@@ -26,6 +26,7 @@ static bool equal_except_replicas(const Orlop__Service *a, const Orlop__Service 
     if (!a || !b) return a == b;
     Orlop__Service x = *a; /* shallow: packed and dropped */
     x.replicas = b->replicas;
+    x.origin = b->origin; /* it changes nothing that runs */
     return revisions_messages_equal(&x.base, &b->base);
 }
 
@@ -43,6 +44,12 @@ static bool mounted_contents_differ(const Orlop__App *a, const Orlop__App *b,
     for (size_t i = 0; def && i < def->n_configs; i++)
         if (revisions_resource_changed(a, b, "config", def->configs[i]->source)) return true;
     return false;
+}
+
+const Orlop__ContentUse *revisions_find_secret_at(const Orlop__Service *def, const char *path) {
+    for (size_t i = 0; i < def->n_secrets; i++)
+        if (str_eq(def->secrets[i]->target, path)) return def->secrets[i];
+    return NULL;
 }
 
 bool revisions_differ(const Orlop__App *a, const Orlop__App *b, const char *const *services,

@@ -10,6 +10,8 @@
 /* Without the memory to compare them, messages count as different. */
 bool revisions_messages_equal(const ProtobufCMessage *a, const ProtobufCMessage *b);
 const Orlop__Service *revisions_find_service(const Orlop__App *app, const char *name); /* or NULL */
+/* The secret that DEF mounts at PATH, or NULL. */
+const Orlop__ContentUse *revisions_find_secret_at(const Orlop__Service *def, const char *path);
 /* Whether the N SERVICES (none: the whole apps) differ in more than replica counts. */
 bool revisions_differ(const Orlop__App *a, const Orlop__App *b, const char *const *services,
                       size_t n);

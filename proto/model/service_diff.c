@@ -38,7 +38,8 @@ static void diff_fields(const Orlop__Service *a, const Orlop__Service *b, char *
     for (unsigned i = 0; i < orlop__service__descriptor.n_fields; i++) {
         const ProtobufCFieldDescriptor *field = &orlop__service__descriptor.fields[i];
         const char *name = field_to_setting_name(field->name);
-        if (str_eq(name, "replicas") || str_eq(name, last) || same_field(a, b, field)) continue;
+        if (str_eq(name, "replicas") || str_eq(name, "origin")) continue;
+        if (str_eq(name, last) || same_field(a, b, field)) continue;
         append(list, "", name);
         last = name;
     }

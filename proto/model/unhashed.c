@@ -18,6 +18,7 @@
     ROW(OTHER,       update)                                                                       \
     ROW(OTHER,       rollback)                                                                     \
     ROW(OTHER,       choice)                                                                       \
+    ROW(OTHER,       origin)                                                                       \
     ROW(OTHER,       service_labels)                                                               \
     ROW(OTHER,       n_service_labels)                                                             \
     ROW(OTHER,       oom_score_adj_is_zero) /* older releases ran the same file without it */

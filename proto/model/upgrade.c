@@ -73,7 +73,7 @@ bool upgrade_uses_number_from(const ProtobufCMessage *m, unsigned first) {
 
 int upgrade_check_request(uint32_t method, const ProtobufCMessage *request, uint32_t current,
                           struct err *why) {
-    if (current >= STATE_VERSION_NEWEST) return 0;
+    if (upgrade_is_complete(current)) return 0;
     if (method < UPGRADE_FIRST_NEW_NUMBER &&
         !upgrade_uses_number_from(request, UPGRADE_FIRST_NEW_NUMBER))
         return 0;

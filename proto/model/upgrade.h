@@ -17,6 +17,11 @@ enum { STATE_VERSION_PREVIOUS = 10, STATE_VERSION_NEWEST = 11 };
 /* Number a method, field or enum value from here on if the previous release must not ignore it. */
 constexpr unsigned UPGRADE_FIRST_NEW_NUMBER = 5000;
 
+/* Whether a cluster at the version CURRENT has only nodes of this release. Until then the leader sets no new field. */
+static inline bool upgrade_is_complete(uint32_t current) {
+    return current >= STATE_VERSION_NEWEST;
+}
+
 /* Whether a node whose release has the state version SUPPORTED may be part of a cluster at the version CURRENT. */
 bool upgrade_allows_node(uint32_t supported, uint32_t current);
 /* The same; -ENOTSUP with the remedy. */

@@ -9,6 +9,11 @@
 /* Up to a half, a service with several replicas always keeps an old one to compare with. */
 enum { CANARY_PERCENT_MAX = 50 };
 
+/* How many requests C must serve before it is promoted. */
+static inline uint32_t canary_min_requests(const Orlop__Canary *c) {
+    return c->has_min_requests ? c->min_requests : 20;
+}
+
 /* 0, or -EINVAL with a message. */
 must_use int check_canary(const Orlop__Canary *c, struct err *err);
 

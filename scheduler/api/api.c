@@ -7,6 +7,7 @@
 
 #include "bearer.h"
 #include "caller.h"
+#include "consent.h"
 #include "deployer.h"
 #include "developer.h"
 #include "manifest_rewrite.h"
@@ -126,6 +127,17 @@ static void dispatch(struct sched *s, struct bus_stream *stream, const struct me
         api__write(s, stream, b->entry, req, request_id_of(req));
 }
 
+static int restrict_deployer(const struct sched *s, struct bus_stream *stream,
+                             const struct scope *q, ProtobufCMessage *req, struct arena *a,
+                             struct err *why) {
+    SCOPED_ARENA(arena, CONSEQUENCES_BUDGET_BYTES);
+    struct consequences denied = {.arena = &arena};
+    const int r = deployer_restrict_request(&s->state, q, req, a, &denied, why);
+    if (r < 0 && denied.n)
+        consent_send_denial(&s->state, stream, manifest_deployment_in(req), &denied);
+    return r;
+}
+
 static void answer_request(struct sched *s, struct bus_stream *stream, const struct method *m,
                            const struct scope *admitted) {
     struct scope confined = *admitted, *q = &confined;
@@ -149,7 +161,7 @@ static void answer_request(struct sched *s, struct bus_stream *stream, const str
     if (r == 0) caller_set_request_fields(&s->state, q, req);
     if (r == 0) r = manifest_rewrite(&s->state, q, stream, req, &arena, &why);
     if (r == 0 && (q->role == ROLE_DEPLOYER || *q->deploy_app) && m->need != NEED_NOTHING)
-        r = deployer_restrict_request(&s->state, q, req, &arena, &why);
+        r = restrict_deployer(s, stream, q, req, &arena, &why);
     feature_each (f, before_request)
         if (r == 0 && f->before_request(s, stream, m, q, req, &arena) < 0)
             r = err_say(&why, -ENOMEM, "out of memory");

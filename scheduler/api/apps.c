@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "app_state.h"
+#include "consent.h"
 #include "describe.h"
 #include "handlers.h"
 #include "proto/base/mem.h"
@@ -12,26 +13,22 @@
 #include "proto/model/settings.h"
 #include "proto/model/tenant.h"
 #include "redact.h"
+#include "rollout_consequences.h"
 #include "scheduler/core/feature.h"
 #include "scheduler/core/task_report.h"
 #include "scheduler/fanout/fanout.h"
-#include "scheduler/plan/plan.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/admission/credentials_extract.h"
 #include "scheduler/state/apps/leftovers.h"
 #include "scheduler/state/apps/names.h"
 #include "scheduler/state/credentials.h"
-#include "scheduler/state/data/data_inventory.h"
-#include "scheduler/state/data/data_unsaved.h"
-#include "scheduler/state/data/volname.h"
 #include "scheduler/state/network/net_macvlan.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/release/app_history.h"
-#include "scheduler/state/release/canary.h"
 #include "scheduler/state/release/legacy.h"
-#include "scheduler/state/release/network_change.h"
 #include "scheduler/state/release/order.h"
 #include "scheduler/state/release/release.h"
+#include "scheduler/state/release/serving.h"
 #include "scheduler/state/rules.h"
 #include "write.h"
 
@@ -54,166 +51,20 @@ static int take_logins(const struct sched *s, Orlop__App *app, Orlop__RegistryLo
     return credentials_extract(&s->state, app, ret, ret_n, why);
 }
 
-/* The one replica of SVC that serves, if it is to be replaced. */
-static const struct task *last_one(const struct service *svc) {
-    const struct task *last = NULL;
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
-        if (!rule_serving(t)) continue;
-        if (last) return NULL;
-        last = t;
-    }
-    return last && !rule_current(last) && rule_wants(svc, last->slot) ? last : NULL;
-}
-
-static char *gap_of(const struct state *s, const struct service *svc, size_t *steps,
-                    struct arena *a) {
-    const struct task *t = last_one(svc);
-    struct err why = {0};
-    char text[ERR_TEXT_MAX + 200];
-    int r = t && describe_may_search(t, steps) ? plan_successor(s, t, &why) : 0;
-    if (r == 0) return NULL;
-    snprintf(text, sizeof text,
-             r == -ENOSPC ? "%s is not updated: no node can run the new replica: %s"
-                          : "%s is unavailable while it is replaced: %s",
-             svc->name, why.text);
-    return arena_strdup(a, text);
-}
-
-static char *stops_first(const struct service *svc, struct arena *a) {
-    char text[STATE_NAME_MAX + 120];
-    const struct spec_service *was = spec_find(release_accepted_spec_of(svc), svc->name);
-    if (!svc->removed || svc->oneoff || !was || was->once || !was->def->replicas) return NULL;
-
-    snprintf(text, sizeof text, "%s stops first, because it cannot run beside the new release",
-             svc->name);
-    return arena_strdup(a, text);
-}
-
-static char *skipped_canary(const struct service *svc, struct arena *a) {
-    const struct app *app = svc->app;
-    struct err warning = {0};
-    const struct spec *newest = app_history_at(app, 0);
-    const bool skips =
-        newest->cause == SPEC_DEPLOY &&
-        canary_is_bypassed(release_accepted_spec_of(svc), newest, svc->name, &warning);
-    return skips ? arena_strdup(a, warning.text) : NULL;
-}
-
-static char *replaced_vm_disk(const struct service *svc, struct arena *a) {
-    char name[STATE_NAME_MAX], text[STATE_NAME_MAX + 120];
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
-        if ((!rule_lives(t) && t->newer) || !data_update_replaces_vm_disk(t)) continue;
-        snprintf(
-            text, sizeof text, "the update replaces the disk of micro-VM %s%s%s",
-            state_task_name(t, name), rule_replicas(svc) > 1 ? " and of its other replicas" : "",
-            unsaved_data_kinds_of_task(t, true) & UNSAVED_DISK ? "; a snapshot keeps the old one"
-                                                               : "");
-        return arena_strdup(a, text);
-    }
-    return NULL;
-}
-
-static char *removed_container_data(const struct service *svc, struct arena *a) {
-    char name[STATE_NAME_MAX], text[STATE_NAME_MAX + 160];
-    const struct spec_service *def = spec_find(app_history_at(svc->app, 0), svc->name);
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
-        const bool stays =
-            def &&
-            (spec_is_global(def) ||
-             t->slot <= (def->def->autoscale ? def->def->autoscale->max : def->def->replicas));
-        const bool saved = !stays && unsaved_data_kinds_of_task(t, true);
-        if (!saved && (stays || svc->oneoff || !unsaved_would_be_lost(t))) continue;
-        snprintf(
-            text, sizeof text, "%s is removed; %s", state_task_name(t, name),
-            saved
-                ? "a snapshot keeps its data: see `orlop snapshot ls`"
-                : "its data is deleted without a snapshot, because its node has not been upgraded");
-        return arena_strdup(a, text);
-    }
-    return NULL;
-}
-
-static char *switched_volume(const struct service *svc, struct arena *a) {
-    char text[VOLNAME_SWITCH_MAX];
-    const struct spec *previous = svc->app->n_history ? svc->app->history[0] : NULL;
-    if (release_is_trying(svc)) previous = release_accepted_spec_of(svc);
-    const bool switches =
-        previous && volname_describe_switch(previous, svc->app->spec, svc->name, text);
-    return switches ? arena_strdup(a, text) : NULL;
-}
-
-/* A second project from the same Compose file gets the same volume if the file gives it a `name`. */
-static char *volume_of_other_app(const struct app *app, struct arena *a) {
-    char text[ERR_TEXT_MAX + 200];
-    const struct spec *previous = app_history_at(app, 1);
-    for (size_t i = 0; i < app->spec->app->n_volumes; i++) {
-        const Orlop__Volume *v = app->spec->app->volumes[i];
-        const bool has_own_prefix =
-            str_starts(v->name, app->name) && v->name[strlen(app->name)] == '_';
-        if (v->external || has_own_prefix || (previous && volname_is_in_spec(previous, v->name)))
-            continue;
-
-        const struct app *other = volname_user(app->state, v->name, app);
-        if (!other) continue;
-        snprintf(text, sizeof text,
-                 "app %.64s also uses volume %.100s; declare it `external: true` if both shall "
-                 "have the same data",
-                 tenant_bare(other->name), tenant_bare(v->name));
-        return arena_strdup(a, text);
-    }
-    return NULL;
-}
-
-static char *network_downtime(const struct app *app, struct arena *a) {
-    struct err warning = {0};
-    const char *key = NULL;
-    void *svc;
-    bool canary = false;
-    for (size_t i = 0; map_next(&app->services, &i, NULL, &svc);) {
-        if (!key) key = network_change_of(svc);
-        canary |= canary_is_undecided(svc) && !canary_is_active(svc);
-    }
-    if (!key) return NULL;
-    network_change_describe(key, canary, &warning);
-    return arena_strdup(a, warning.text);
-}
-
-size_t api__list_warnings(const struct app *app, struct arena *a, const char ***ret) {
-    static char *(*const of_service[])(const struct service *, struct arena *) = {
-        replaced_vm_disk, removed_container_data, switched_volume, stops_first, skipped_canary};
-    size_t most = (1 + array_len(of_service)) * map_len(&app->services) + 2, n = 0, steps = 0;
-    feature_each (f, warn_of_revision) most++;
-    const char **warnings = *ret = arena_alloc(a, most * sizeof *warnings);
-    if (!warnings) return 0;
-
-    void *svc;
-    for (size_t i = 0; map_next(&app->services, &i, NULL, &svc);) {
-        if ((warnings[n] = gap_of(app->state, svc, &steps, a))) n++;
-        for (size_t k = 0; k < array_len(of_service); k++)
-            if ((warnings[n] = of_service[k](svc, a))) n++;
-    }
-    if ((warnings[n] = network_downtime(app, a))) n++;
-    if ((warnings[n] = volume_of_other_app(app, a))) n++;
-    feature_each (f, warn_of_revision)
-        if ((warnings[n] = f->warn_of_revision(app, a))) n++;
-    return n;
-}
-
-/* Sends C's stored response with the warnings, which `up` prints before anything is stopped. False: there are none. */
-static bool answer_with_warnings(const struct state *s, const char *app, const struct client *c,
-                                 struct bus_stream *stream) {
+/* Sends C's stored response with the rollout's consequences, which `up` prints before anything is stopped. False: there are none. */
+static bool respond_with_consequences(const struct state *s, const char *app,
+                                      const struct client *c, struct bus_stream *stream) {
     const struct app *of = state_app(s, app);
     SCOPED_ARENA(a, DESCRIBE_BUDGET_BYTES);
+    struct consequences list = {.arena = &a};
     Orlop__AppApplyAnswer *m =
         arena_unpack(&a, &orlop__app_apply_answer__descriptor, c->answer, c->answer_len);
     if (!m || !m->changed || !of) return false;
 
-    m->n_warnings = api__list_warnings(of, &a, &m->warnings);
-    if (m->n_warnings) bus_respond_pb(stream, &m->base);
-    return m->n_warnings > 0;
+    rollout_list_consequences(of, &list);
+    consent_fill_response(&m->base, &list);
+    if (list.n) bus_respond_pb(stream, &m->base);
+    return list.n > 0;
 }
 
 void api__app_apply(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
@@ -240,7 +91,7 @@ void api__app_apply(struct sched *s, struct bus_stream *stream, const ProtobufCM
     /* A source runs on whichever node leads, and the app's host paths must not follow it, nor a rollback. */
     const bool keeps_origin = r.restricted || r.commit || r.rollback_to;
     r.origin = here && !keeps_origin ? here : nowhere;
-    api__propose_app_apply(s, stream, &r, answer_with_warnings);
+    api__propose_app_apply(s, stream, &r, respond_with_consequences);
 }
 
 void api__app_run(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
@@ -290,6 +141,9 @@ Orlop__AppSummary *api__app_summary(struct describe *d, const struct app *a) {
     m->updated_unix_ms = a->updated_ms;
     if (a->files) m->files = a->files;
     m->state = describe_app_state(d, a);
+    const struct serving serving = serving_of(a);
+    m->serving_revision = serving.revision ? serving.revision->revision : 0;
+    m->commit = (Orlop__Commit *) (uintptr_t) serving.commit;
     void *value;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
         const struct service *svc = value;

@@ -95,10 +95,14 @@ void caller_set_request_fields(const struct state *s, const struct scope *q,
         r->creator = user;
         r->credential = q->credential;
         r->sign_in_until_unix_ms = users_grant_of(s, q->credential).sign_in_until_ms;
+    } else if (req->descriptor == &orlop__dry_run_request__descriptor) {
+        Orlop__AppApplyRequest *r = ((Orlop__DryRunRequest *) (void *) req)->apply;
+        if (r) caller_set_request_fields(s, q, &r->base);
     } else if (req->descriptor == &orlop__app_apply_request__descriptor) {
         Orlop__AppApplyRequest *r = (void *) req;
         r->restricted = false;
         r->rollback_to = 0;
+        r->skip_migrations = false;
         if (!q->source_rights) r->commit = NULL;
         if (r->commit) sanitize_commit_info(r->commit);
         checkout_admit(s, r);

@@ -30,6 +30,7 @@ struct deployer {
     const Orlop__BuildPermission *build; /* to build without root; NULL: none */
     bool may_use_any_image;
     struct arena *arena;
+    struct consequences *denied;
     struct err *why;
 };
 
@@ -83,15 +84,23 @@ static int keep_project_directory(const struct deployer *d, const Orlop__App *ap
     return 0;
 }
 
-static int check_images(const struct deployer *d, const Orlop__App *app, const struct strv *only) {
-    int r = 0;
-    if (d->may_use_any_image) return 0;
-    for (size_t i = 0; i < app->n_services; i++) {
+/* WHY keeps the first refusal, which may be an earlier one. */
+static int check_images(const struct deployer *d, const Orlop__App *app, const struct strv *only,
+                        int r) {
+    for (size_t i = 0; !d->may_use_any_image && i < app->n_services; i++) {
+        struct err why = {0};
+        int e = 0;
         Orlop__App one = *app;
         one.services = &app->services[i];
         one.n_services = !only->n || strv_has(only, app->services[i]->name);
         feature_each (f, admit_deployer_images)
-            r = r ? r : f->admit_deployer_images(d->state, &one, d->why);
+            e = e ? e : f->admit_deployer_images(d->state, &one, &why);
+        if (e == -EPERM)
+            consequence_add(
+                d->denied, CONSEQUENCE_WIDER_ACCESS, one.services[0]->name, NULL,
+                "%s gets an image that was imported or built outside the app, as %.200s",
+                one.services[0]->name, one.services[0]->image);
+        if (e < 0 && !r) r = err_say(d->why, e, "%s", why.text);
     }
     return r;
 }
@@ -115,11 +124,8 @@ static int restrict_manifest(const struct deployer *d, Orlop__App *app, const st
     if (d->app && !is_run && release_has_pending_admin_removal(d->app))
         return err_say(d->why, -EBUSY,
                        "an administrator's release of %s is still rolling out; retry", d->name);
-    r = app_access_check(d->state, d->app, app, only, d->why);
-    if (r != -EPERM) return r < 0 ? r : check_images(d, app, only);
-    const struct err refusal = *d->why;
-    const bool images = check_images(d, app, only) < 0;
-    return err_say(d->why, r, "%.210s%s", refusal.text, images ? "; an imported image" : "");
+    r = app_access_check(d->state, d->app, app, only, d->denied, d->why);
+    return r < 0 && r != -EPERM ? r : check_images(d, app, only, r);
 }
 
 /* NULL for a deploy token. */
@@ -386,7 +392,7 @@ int deployer_check_method(enum role role, uint32_t method, struct err *why) {
 }
 
 int deployer_restrict_request(const struct state *s, const struct scope *q, ProtobufCMessage *req,
-                              struct arena *a, struct err *why) {
+                              struct arena *a, struct consequences *denied, struct err *why) {
     const struct deployer d = {.state = s,
                                .name = arena_strdup(a, q->deploy_app),
                                .app = state_app(s, q->deploy_app),
@@ -396,6 +402,7 @@ int deployer_restrict_request(const struct state *s, const struct scope *q, Prot
                                /* Such a build could read any image. */
                                .may_use_any_image = q->source_rights & DEPLOYER_BUILDS_AS_ROOT,
                                .arena = a,
+                               .denied = denied,
                                .why = why};
     const struct deployer_method *m = find_method(q->role, q->method);
     if (!d.name) return err_say(why, -ENOMEM, "out of memory");

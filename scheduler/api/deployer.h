@@ -4,6 +4,7 @@
 #ifndef ORLOP_SCHEDULER_API_DEPLOYER_H
 #define ORLOP_SCHEDULER_API_DEPLOYER_H
 
+#include "proto/model/consequence.h"
 #include "scope.h"
 
 /* The worker of a source has no credential. The scheduler vouches for its connection with a peer that `bears`, has the app
@@ -25,8 +26,9 @@ static inline unsigned deployer_source_rights(const struct bus_peer *p) {
 
 /* -EPERM unless a deployer or developer, as ROLE says, may call METHOD for its app. */
 must_use int deployer_check_method(enum role role, uint32_t method, struct err *why);
-/* Restricts REQ to Q's app, with memory from A. */
+/* Restricts REQ to Q's app, with memory from A. After -EPERM, DENIED has all the access that REQ lacks. */
 must_use int deployer_restrict_request(const struct state *s, const struct scope *q,
-                                       ProtobufCMessage *req, struct arena *a, struct err *why);
+                                       ProtobufCMessage *req, struct arena *a,
+                                       struct consequences *denied, struct err *why);
 
 #endif

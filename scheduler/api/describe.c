@@ -473,7 +473,8 @@ Orlop__ServiceStatus *describe_service(struct describe *d, const struct service 
     out->silent = c.silent != NULL;
     out->restarts = c.restarts;
     out->detail = detail_of(d, svc, &c);
-    const bool is_rejected_migration = release_has_stopped_migration(svc) && !svc->update.follows;
+    const bool is_rejected_migration =
+        release_has_stopped_migration(svc) && !svc->update.follows && !svc->is_skipped;
     out->failed = c.hopeless || (is_rejected_migration && !d->last_good);
     out->blocked = c.blocked;
     out->awaited = wanted && wanted->awaited;

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "consent.h"
 #include "describe.h"
 #include "handlers.h"
 #include "preflight.h"
@@ -13,6 +14,7 @@
 #include "proto/model/service_diff.h"
 #include "proto/model/settings.h"
 #include "proto/model/tenant.h"
+#include "rollout_consequences.h"
 #include "scheduler/core/feature.h"
 #include "scheduler/fanout/fanout.h"
 #include "scheduler/plan/predict.h"
@@ -265,10 +267,12 @@ static int list_changes(struct dry *y, const struct state *s) {
     return r ? r : add_all_preempted_tasks(y, s);
 }
 
-/* Like a deployment, a dry run warns only of a new revision. */
-static void list_warnings(struct dry *y, const struct app *written) {
+/* Like a deployment, a dry run reports the rollout only of a new revision. */
+static void list_rollout_consequences(struct dry *y, const struct app *written) {
+    struct consequences list = {.arena = &y->d.arena};
     if (written && (!y->before || state_revision(written) != state_revision(y->before)))
-        y->m.n_warnings = api__list_warnings(written, &y->d.arena, &y->m.warnings);
+        rollout_list_consequences(written, &list);
+    consent_fill_response(&y->m.base, &list);
 }
 
 /* Builds the log entry E for the request. Returns the app's name, or NULL if the request is
@@ -301,10 +305,6 @@ static const char *build_entry_from_request(struct sched *s, struct bus_stream *
     e->what_case = ORLOP__ENTRY__WHAT_APP_LIFE;
     e->app_life = r->life;
     return r->life ? r->life->app : NULL;
-}
-
-static const ProtobufCMessage *request_in_entry(const Orlop__Entry *e) {
-    return (const void *) e->app_apply; /* all members of the union are pointers to messages */
 }
 
 static bool is_within_rate_limit(const struct sched_dry_runs *d, const char *app, int64_t now_ns) {
@@ -351,7 +351,7 @@ void api__dry_run(struct sched *s, struct bus_stream *stream, const ProtobufCMes
     feature_each (f, prepare_app)
         r = r || !applies ? r : f->prepare_app(&s->state, apply.app, &arena, &why);
     if (applies) microvm_set_page_table_reservations(apply.app);
-    if (!r) r = apply_admits(&s->state, e.what_case, request_in_entry(&e), &why);
+    if (!r) r = consent_admit(&s->state, stream, &e, true, &why);
     if (r < 0) {
         bus_fail(stream, r, "%s", r == -ENOMEM ? "out of memory" : why.text);
         return;
@@ -364,7 +364,7 @@ void api__dry_run(struct sched *s, struct bus_stream *stream, const ProtobufCMes
                     .before = state_app(&s->state, app),
                     .m = ORLOP__DRY_RUN_ANSWER__INIT};
     arena_init(&y.d.arena, DESCRIBE_BUDGET_BYTES);
-    if (r == 0 && applies) list_warnings(&y, state_app(&copy, app));
+    if (r == 0 && applies) list_rollout_consequences(&y, state_app(&copy, app));
     if (r == 0) r = predict_outcome(&copy, &e, app, &why);
     if (r == 0) {
         y.after = state_app(&copy, app);

@@ -54,10 +54,6 @@ must_use int api__node_info(const struct sched *s, const struct store_view *v, c
 void api__fill_token_info(const struct state *s, const Orlop__StoredToken *t, char *id,
                           Orlop__TokenInfo *m);
 
-/* The warnings about APP's newest revision, for a deployment and its dry run. Call it right after the write, before the
- * planner has run. Returns their number; those that do not fit into A are omitted. */
-size_t api__list_warnings(const struct app *app, struct arena *a, const char ***ret);
-
 /* rollback.c */
 void api__app_rollback(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__dry_run_rollback(struct sched *s, struct bus_stream *stream,

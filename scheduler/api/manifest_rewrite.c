@@ -3,9 +3,11 @@
 
 #include <errno.h>
 
+#include "consent.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "scheduler/core/feature.h"
+#include "scheduler/state/admission/origins.h"
 
 static int rewrite_app(const struct state *s, const struct scope *q, Orlop__App *app,
                        const struct strv *only, struct arena *a, struct strv *warnings,
@@ -21,15 +23,10 @@ static int rewrite_app(const struct state *s, const struct scope *q, Orlop__App 
     return r == -ENOMEM ? err_say(why, r, "out of memory") : r;
 }
 
-/* A client decodes all messages of a stream as one response, so these precede the warnings of the write. */
-static int send_warnings(struct bus_stream *stream, const struct strv *warnings, struct err *why) {
-    Orlop__AppApplyAnswer m = ORLOP__APP_APPLY_ANSWER__INIT;
-    size_t len;
-    m.warnings = warnings->v;
-    m.n_warnings = warnings->n;
-    auto_free uint8_t *encoded = pb_pack(&m.base, &len);
-    const int r = encoded ? bus_send(stream, encoded, len) : -ENOMEM;
-    return r < 0 ? err_set(why, r, "cannot send the response") : 0;
+Orlop__AppApplyRequest *manifest_deployment_in(ProtobufCMessage *req) {
+    if (req->descriptor == &orlop__dry_run_request__descriptor)
+        return ((Orlop__DryRunRequest *) (void *) req)->apply;
+    return req->descriptor == &orlop__app_apply_request__descriptor ? (void *) req : NULL;
 }
 
 int manifest_rewrite(const struct state *s, const struct scope *q, struct bus_stream *stream,
@@ -42,13 +39,20 @@ int manifest_rewrite(const struct state *s, const struct scope *q, struct bus_st
                            why);
     }
 
-    const bool deploys = req->descriptor == &orlop__app_apply_request__descriptor;
-    const Orlop__AppApplyRequest *apply = deploys ? (const void *) req : NULL;
-    if (req->descriptor == &orlop__dry_run_request__descriptor)
-        apply = ((const Orlop__DryRunRequest *) (const void *) req)->apply;
+    Orlop__AppApplyRequest *apply = manifest_deployment_in(req);
     if (!apply) return 0;
 
     const struct strv only = {.v = apply->only, .n = apply->n_only};
-    const int r = rewrite_app(s, q, apply->app, &only, a, &warnings, why);
-    return !r && deploys && warnings.n ? send_warnings(stream, &warnings, why) : r;
+    int r = rewrite_app(s, q, apply->app, &only, a, &warnings, why);
+    if (!r && origins_admit(s, apply) < 0) r = err_say(why, -ENOMEM, "out of memory");
+    if (r < 0 || !warnings.n) return r;
+
+    SCOPED_ARENA(arena, CONSEQUENCES_BUDGET_BYTES);
+    struct consequences list = {.arena = &arena};
+    for (size_t i = 0; i < warnings.n; i++)
+        consequence_add(&list, CONSEQUENCE_NOTICE, apply->app->name, NULL, "%s", warnings.v[i]);
+    return consent_send(stream, &list,
+                        &apply->base == req ? &orlop__app_apply_answer__descriptor
+                                            : &orlop__dry_run_answer__descriptor,
+                        why);
 }

@@ -11,5 +11,7 @@
 must_use int manifest_rewrite(const struct state *s, const struct scope *q,
                               struct bus_stream *stream, ProtobufCMessage *req, struct arena *a,
                               struct err *why);
+/* The deployment that REQ is, or is a dry run of; or NULL. */
+Orlop__AppApplyRequest *manifest_deployment_in(ProtobufCMessage *req);
 
 #endif

@@ -62,6 +62,7 @@ Orlop__Service *redact_service(struct arena *a, const Orlop__Service *def) {
     if (strlen(s->sandbox) > SANDBOX_SHORT_ID_LEN)
         str_writable(s->sandbox)[SANDBOX_SHORT_ID_LEN] = 0;
     redact_options(s->environment, s->n_environment);
+    s->origin = NULL; /* a weak password could be guessed from its digest */
     blank_words(s->entrypoint, 1, s->n_entrypoint);
     blank_words(s->command, 0, s->n_command); /* even the first word may be an argument */
     if (s->healthcheck) blank_words(s->healthcheck->test, 1, s->healthcheck->n_test);

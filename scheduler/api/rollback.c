@@ -3,6 +3,7 @@
 #include "scheduler/state/rollback/rollback.h"
 
 #include "bus.pb-c.h"
+#include "consent.h"
 #include "deployer.h"
 #include "handlers.h"
 #include "write.h"
@@ -15,37 +16,33 @@ static void remove_stored_values(Orlop__App *app) {
 }
 
 /* An earlier revision may have access that an administrator has since taken from a deploy token. */
-static int authorize(const struct sched *s, Orlop__AppApplyRequest *apply, struct arena *arena,
-                     struct err *why) {
+static int authorize(const struct sched *s, struct bus_stream *stream,
+                     Orlop__AppApplyRequest *apply, struct arena *arena, struct err *why) {
     struct scope caller = *s->scope;
+    struct consequences denied = {.arena = arena};
     caller.method = ORLOP__METHOD__APP_APPLY;
-    const int r = scope_apply_tenant(caller.tenant, &apply->base, arena, why);
+    int r = scope_apply_tenant(caller.tenant, &apply->base, arena, why);
     if (r < 0 || !*caller.deploy_app) return r;
-    return deployer_restrict_request(&s->state, &caller, &apply->base, arena, why);
+
+    r = deployer_restrict_request(&s->state, &caller, &apply->base, arena, &denied, why);
+    if (r < 0 && denied.n) consent_send_denial(&s->state, stream, apply, &denied);
+    return r;
 }
 
-/* False: STREAM has received the error. */
+/* Sends the rollback's notes as part of a response of type DESC. False: STREAM has received an error. */
 static bool make_apply_request(const struct sched *s, struct bus_stream *stream,
-                               const Orlop__AppRollbackRequest *request, struct arena *arena,
+                               const Orlop__AppRollbackRequest *request,
+                               const ProtobufCMessageDescriptor *desc, struct arena *arena,
                                Orlop__AppApplyRequest *apply) {
     struct rollback rollback;
     struct err why = {0};
     int r = rollback_prepare(&s->state, request, arena, &rollback, &why);
     if (r == 0) {
-        remove_stored_values(rollback.manifest);
-        apply->request = request->request;
-        apply->app = rollback.manifest;
-        apply->only = request->services;
-        apply->n_only = request->n_services;
-        apply->remove_orphans = !request->n_services;
-        apply->skip_canary = true;
-        apply->rollback_to = rollback.plan.to;
-
-        /* The manifest has parts of the current release, so it must not overwrite a write that is still in flight. */
-        apply->has_revision = true;
-        apply->revision = rollback.plan.revision;
-        r = authorize(s, apply, arena, &why);
+        *apply = rollback.apply;
+        remove_stored_values(apply->app);
+        r = authorize(s, stream, apply, arena, &why);
     }
+    if (r == 0) r = consent_send(stream, &rollback.notes, desc, &why);
     if (r < 0) bus_fail(stream, r, "%s", why.code ? why.text : err_text(r));
     return r == 0;
 }
@@ -58,7 +55,8 @@ void api__app_rollback(struct sched *s, struct bus_stream *stream, const Protobu
     /* A retry gets the stored response. The first attempt has changed the history, so it must not look for a target. */
     if (api__is_retry(s, request->request))
         api__write(s, stream, ORLOP__ENTRY__WHAT_APP_APPLY, &apply.base, request->request);
-    else if (make_apply_request(s, stream, request, &arena, &apply))
+    else if (make_apply_request(s, stream, request, &orlop__app_apply_answer__descriptor, &arena,
+                                &apply))
         api__app_apply(s, stream, &apply.base);
 }
 
@@ -66,7 +64,9 @@ void api__dry_run_rollback(struct sched *s, struct bus_stream *stream,
                            const Orlop__DryRunRequest *request) {
     Orlop__AppApplyRequest apply = ORLOP__APP_APPLY_REQUEST__INIT;
     SCOPED_ARENA(arena, SPEC_BUDGET_BYTES);
-    if (!make_apply_request(s, stream, request->rollback, &arena, &apply)) return;
+    if (!make_apply_request(s, stream, request->rollback, &orlop__dry_run_answer__descriptor,
+                            &arena, &apply))
+        return;
 
     Orlop__DryRunRequest dry = ORLOP__DRY_RUN_REQUEST__INIT;
     dry.apply = &apply;

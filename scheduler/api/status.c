@@ -64,7 +64,7 @@ static uint64_t superseding_revision(const struct service *svc, uint64_t written
 
 static void add_blockers(struct app_status *l, const struct service *svc, Orlop__ServiceStatus *s) {
     size_t i = 0;
-    s->blocker = blocker_of_service(&l->blockers, svc, s);
+    if (!*s->blocker) s->blocker = blocker_of_service(&l->blockers, svc, s); /* or a feature's */
     list_each (it, &svc->tasks)
         s->tasks[i++]->blocker =
             blocker_of_task_node(&l->blockers, list_entry(it, struct task, service_link));

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "consent.h"
 #include "proto/base/mem.h"
 #include "proto/codec/sanitize.h"
 #include "proto/model/write_outcome.h"
@@ -105,9 +106,8 @@ static void propose_write(struct write_call *w, Orlop__Entry *e) {
     struct sched *s = w->sched;
     struct err why = {0};
     /* An entry identifies its tenant only by name, and the backup may have another one of that name, or none. */
-    int r = *w->whose && s->restoring
-                ? err_say(&why, -EAGAIN, "a backup is being restored; retry")
-                : apply_admits(&s->state, e->what_case, &e->app_apply->base, &why);
+    int r = *w->whose && s->restoring ? err_say(&why, -EAGAIN, "a backup is being restored; retry")
+                                      : consent_admit(&s->state, w->stream, e, false, &why);
     if (!r && (r = sched_propose(s, &e, 1, write_applied, w)) < 0)
         (void) err_say(&why, r, "the scheduler cannot %s; nothing was changed",
                        r == -EIO ? "create the encryption key in its state directory"

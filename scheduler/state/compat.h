@@ -121,6 +121,8 @@ enum {
     RULES_SHARED_BACKUPS = 10, /* backups include volumes that several apps use */
     RULES_STORED_RELEASE = 10, /* an app stores its accepted release, and at most one candidate */
     RULES_SURVIVOR_RESTARTS = 10, /* a container that outlived its replacement keeps its files */
+
+    RULES_SHARED_START_FIRST = 11, /* `order: start-first` also holds for a service with writable mounts */
 };
 /* clang-format on */
 

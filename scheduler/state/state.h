@@ -157,6 +157,7 @@ struct service {
     enum trial trial;
     bool has_worked;        /* a replica of its accepted definition has served or completed */
     bool repeats_migration; /* a rollback has returned to this migration, which had succeeded */
+    bool is_skipped; /* a rollback has stopped this one-shot service until the next deployment */
     struct acceptance legacy;
     struct job job;
     struct scale scale;

@@ -15,6 +15,8 @@
 enum { ENTRY_NOT_HANDLED = 1 };
 
 /* What remains of the state that `orlop restore` has replaced. */
+struct consequences;
+
 struct replaced_state {
     struct map tenants; /* the feature that owns the rows frees them */
     bool users_kept;    /* the users are still those of the replaced state */
@@ -88,6 +90,9 @@ struct state_feature {
     int (*disk_found)(struct state *s, const struct node *n);
     /* Add a line to LIST for each item that only N has, or that BACKUP lacks (only_copy.h). */
     int (*list_only_on)(const struct node *n, struct strv *list);
+    /* Adds what the valid write REQUEST would do besides its purpose (consequences/consequences.h). */
+    void (*list_consequences)(const struct state *s, Orlop__Entry__WhatCase what,
+                              const void *request, struct consequences *list);
     int (*list_not_in)(const struct state *s, const struct state *backup, struct strv *list);
     /* Returns 1 if a backup has E, with the command that restores it in COMMAND (ERR_TEXT_MAX bytes). */
     int (*find_backup)(const struct state *s, const Orlop__DataEntry *e, char *command);

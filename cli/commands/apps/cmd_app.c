@@ -15,12 +15,24 @@ static json_t *tasks(json_t *value, const struct field_of *of) {
         json_sprintf("%lld/%lld", (long long) json_integer_value(value), (long long) wanted));
 }
 
+static json_t *show_serving_commit(json_t *id, const struct field_of *) {
+    return json_string_length(id) ? json_sprintf("%.7s", json_string_value(id)) : json_string("-");
+}
+
+static bool has_commits(const void *response) {
+    const Orlop__AppListAnswer *list = response;
+    for (size_t i = 0; i < list->n_apps; i++)
+        if (list->apps[i]->commit) return true;
+    return false;
+}
+
 static const struct field fields[] = {
     {"Name", "name", NULL, COLUMN, NULL},
     {"State", "state", NULL, COLUMN, NULL},
     {"Services", "services", NULL, COLUMN, NULL},
     {"Tasks", "tasks_running", tasks, COLUMN, NULL},
     {"Revision", "revision", NULL, COLUMN, NULL},
+    {"Commit", "commit.id", show_serving_commit, COLUMN_OF_SEVERAL, NULL},
     {"ConfigFiles", "files", NULL, COLUMN_NONE, NULL},
     {"UpdatedAt", "updated_unix_ms", rows_time, COLUMN_NONE, NULL},
     {"UpdatedSince", "updated_unix_ms", rows_age, COLUMN, "UPDATED"},
@@ -35,6 +47,7 @@ static int app_ls(struct cli *cli, int argc, char **argv) {
         .sorted = true,
         .request = &q.base,
         .fields = fields,
+        .several = has_commits,
     };
     return list_run(cli, &verb, argc, argv);
 }

@@ -6,18 +6,19 @@
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "traffic.pb-c.h"
+#include <inttypes.h>
 
 static const struct usage canary_ls_usage = {
     .line = "canary ls [OPTIONS]",
     .summary = "List the canary releases in progress in all apps, with the 5xx responses and\n"
                "requests of the new and the old revision."};
 static const struct usage promote_usage = {
-    .line = "canary promote [SERVICE]",
+    .line = "canary promote [OPTIONS] [SERVICE]",
     .summary = "End the app's canary releases, or that of SERVICE, and start replacing the\n"
                "remaining replicas.",
     .max = 1};
 static const struct usage abort_usage = {
-    .line = "canary abort [SERVICE]",
+    .line = "canary abort [OPTIONS] [SERVICE]",
     .summary = "End the app's canary releases, or that of SERVICE, and return all requests to\n"
                "the old revision. A waiting 'orlop up' fails.",
     .max = 1};
@@ -70,13 +71,30 @@ static int canary_ls(struct cli *cli, int argc, char **argv) {
     return list_run(cli, &verb, argc, argv);
 }
 
+/* Sets Q->revision, so that the decision cannot reach a release that arrives meanwhile. Without --revision, a canary
+ * that has served nothing yet may be such a release too, which is why the result names the revision. */
+static int pin_revision(struct client *c, Orlop__CanaryDecideRequest *q) {
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    Orlop__AppStatusRequest request = ORLOP__APP_STATUS_REQUEST__INIT;
+    const Orlop__AppStatusAnswer *status;
+    if (q->revision) return 0;
+    request.app = q->app;
+    const int r = client_call(c, ORLOP__METHOD__APP_STATUS, &request, &a, &status);
+    if (!r) q->revision = status->revision;
+    return r;
+}
+
 static int run_promote_or_abort(struct cli *cli, const struct usage *u, char *action, int argc,
                                 char **argv) {
     Orlop__CanaryDecideRequest q = ORLOP__CANARY_DECIDE_REQUEST__INIT;
     auto_args struct args args = {0};
     auto_free char *app = NULL;
     auto_client struct client *c = NULL;
-    int r = args_parse(cli, u, (const struct opt[]){{0}}, true, argc, argv, &args);
+    uint32_t revision = 0;
+    const struct opt opts[] = {{0, "revision", "NUMBER", OPT_NUMBER, &revision,
+                                "fail unless this is the app's newest revision"},
+                               {0}};
+    int r = args_parse(cli, u, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
     r = project_app(cli, false, &app);
     if (!r) r = client_open(cli, &c);
@@ -84,7 +102,13 @@ static int run_promote_or_abort(struct cli *cli, const struct usage *u, char *ac
     q.app = app;
     q.action = action;
     if (args.n) q.service = args.operands[0];
-    return client_write(c, ORLOP__TRAFFIC_METHOD__CANARY_DECIDE, &q);
+    q.revision = revision;
+    r = pin_revision(c, &q);
+    if (!r) r = client_write(c, ORLOP__TRAFFIC_METHOD__CANARY_DECIDE, &q);
+    if (!r)
+        render_message("%s: the canary of revision %" PRIu64 " is %s", app, q.revision,
+                       str_eq(action, "promote") ? "promoted" : "aborted");
+    return r;
 }
 
 static int canary_promote(struct cli *cli, int argc, char **argv) {

@@ -6,6 +6,7 @@
 
 static const struct usage usage = {
     .line = "create [OPTIONS] [SERVICE...]",
+    .may_harm = true,
     .summary = "Create an app's containers without starting them, like 'orlop up --no-start'.",
     .max = -1,
     .dry_run = true,

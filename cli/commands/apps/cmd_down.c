@@ -9,7 +9,6 @@
 #include "cli/core/args.h"
 #include "cli/core/mode.h"
 #include "cli/core/project.h"
-#include "cli/operations/up/data_loss.h"
 #include "cli/operations/up/deploy.h"
 #include "cli/operations/up/lifecycle.h"
 #include "cli/operations/up/orphans.h"
@@ -23,6 +22,7 @@
 static const struct usage usage = {
     .dry_run = true,
     .line = "down [OPTIONS] [SERVICE...]",
+    .may_harm = true,
     .summary = "Stop and remove an app, in reverse dependency order. Named volumes are kept\n"
                "unless --volumes is given. With SERVICEs, remove only their containers.\n"
                "Without --volumes, a snapshot keeps the data of anonymous volumes.",
@@ -299,8 +299,6 @@ int cmd_down(struct cli *cli, int argc, char **argv) {
     auto_client struct client *c = NULL;
     r = project_app(cli, false, &app);
     if (!r) r = client_open(cli, &c);
-    if (!r && !d.volumes && data_loss_warn_app(c, app, NULL, 0) && !cli->dry_run)
-        r = data_loss_wait_for_ctrl_c(c);
     if (!r && stop.timeout && !cli->dry_run) r = lifecycle_run(cli, &usage, &stop, &args);
     if (r) return r;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);

@@ -6,6 +6,7 @@
 #include "cli/client/dry_run.h"
 #include "cli/client/open.h"
 #include "cli/core/args.h"
+#include "cli/core/project.h"
 #include "cli/output/prompt.h"
 #include "cli/output/render.h"
 #include "proto/base/clock.h"
@@ -53,14 +54,15 @@ static void warn_unless_current(struct client *c, const char *app) {
                        render_printable(m->detail));
 }
 
-/* Sets Q->from_revision, so that what is promoted is what the user has seen. */
-static int show_plan(struct client *c, Orlop__SourcePromoteRequest *q) {
+/* Names the plan in Q, with memory from KEEP, so that what is promoted is what the user has seen. */
+static int show_plan(struct client *c, Orlop__SourcePromoteRequest *q, struct arena *keep) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__PromotionPlan *plan;
     const int r = client_call(c, ORLOP__SOURCE_METHOD__SOURCE_PROMOTE_PLAN, q, &a, &plan);
     if (r) return r;
 
     q->from_revision = plan->from_revision;
+    q->plan = need(arena_strdup(keep, plan->plan));
     printf("Revision %" PRIu64 " of %s, for %s:\n", plan->from_revision, q->from_app, q->app);
     if (plan->commit) print_commit("Commit:", plan->commit);
     if (plan->current) print_commit("Replaces:", plan->current);
@@ -117,8 +119,11 @@ int cmd_promote(struct cli *cli, int argc, char **argv) {
     q.app = args.operands[1];
     q.approve = approve;
 
-    r = client_open(cli, &c);
-    if (!r) r = show_plan(c, &q);
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    const bool names_source = cli->project.name && str_eq(cli->project.name, q.from_app);
+    r = names_source ? 0 : project_check_operand(cli, q.app);
+    if (!r) r = client_open(cli, &c);
+    if (!r) r = show_plan(c, &q, &a);
     if (r || cli->dry_run) return r;
 
     if (!yes && isatty(STDIN_FILENO)) r = prompt_confirm(NULL, NULL, 0);

@@ -6,16 +6,15 @@
 #include "cli/client/open.h"
 #include "cli/core/args.h"
 #include "cli/core/project.h"
-#include "cli/operations/up/data_loss.h"
 #include "cli/operations/up/deploy.h"
-#include "cli/operations/up/shared_volumes.h"
 #include "proto/base/mem.h"
 
 static const struct usage usage = {
     .dry_run = true,
     .line = "scale [OPTIONS] SERVICE=NUM...",
-    .summary = "Set the replica count of services until the next 'orlop up', and wait until they\n"
-               "are ready.",
+    .may_harm = true,
+    .summary = "Set the replica count of services, and wait until they are ready. The count stays\n"
+               "until a Compose file that names one is deployed.",
     .examples = "orlop scale web=4 api=2",
     .min = 1,
     .max = -1,
@@ -49,23 +48,6 @@ static int scale(struct client *c, bool dry_run, char *app, Orlop__ScaleTo **tar
     return client_call(c, ORLOP__METHOD__APP_SCALE, &q, a, &answer);
 }
 
-/* As it is before: who has shared a volume already knows. NULL: it is not known. */
-static const Orlop__App *look_before(struct client *c, char *app, struct arena *a) {
-    Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
-    Orlop__AppSpecAnswer *answer;
-    q.app = app;
-    q.as_accepted = true;
-    return client_try(c, ORLOP__METHOD__APP_SPEC, &q, a, &answer, NULL) == 0 ? answer->app : NULL;
-}
-
-static void say_shared_volumes(const Orlop__App *app, Orlop__ScaleTo *const *to, size_t n) {
-    for (size_t i = 0; app && i < n; i++)
-        for (size_t k = 0; k < app->n_services; k++)
-            if (str_eq(app->services[k]->name, to[i]->service))
-                shared_volumes_warn(app, app->services[k], app->services[k]->replicas,
-                                    to[i]->replicas);
-}
-
 int cmd_scale(struct cli *cli, int argc, char **argv) {
     bool detach = false, wait = false, no_deps;
     uint32_t timeout_s = 0;
@@ -94,11 +76,7 @@ int cmd_scale(struct cli *cli, int argc, char **argv) {
     auto_client struct client *c = NULL;
     if (!r) r = project_app(cli, false, &app);
     if (!r) r = client_open(cli, &c);
-    const Orlop__App *before = r ? NULL : look_before(c, app, &a);
-    if (!r && data_loss_warn_app(c, app, targets, n) && !cli->dry_run)
-        r = data_loss_wait_for_ctrl_c(c);
     if (!r) r = scale(c, cli->dry_run, app, targets, n, &a);
-    if (!r) say_shared_volumes(before, targets, n);
     if (!r && !cli->dry_run && (wait || !detach))
         r = deploy_follow(c, &(struct deploy){.app = app,
                                               .only = names,

@@ -11,6 +11,7 @@
 #include "cli/operations/up/deploy.h"
 #include "cli/output/render.h"
 #include "proto/base/clock.h"
+#include "proto/model/consequence.h"
 #include "proto/validate/source_settings.h"
 #include "source_commands.h"
 
@@ -46,7 +47,8 @@ static const struct usage resume_usage = {
     .min = 1,
     .max = -1};
 static const struct usage rm_usage = {
-    .line = "source rm APP...",
+    .line = "source rm [OPTIONS] APP...",
+    .may_harm = true,
     .summary =
         "Remove sources and their credentials. The apps keep running, and their age keys stay.",
     .min = 1,
@@ -94,6 +96,18 @@ static void print_next_steps(const char *app, const Orlop__SourceRun *run, bool 
                        app, app);
 }
 
+static void print_consequences(const Orlop__SourceRun *run) {
+    for (size_t i = 0; i < run->n_consequences; i++)
+        if (!run->consequences[i]->refused)
+            render_message("  - %s%s%s", run->consequences[i]->text,
+                           *run->consequences[i]->remedy ? "; " : "", run->consequences[i]->remedy);
+    if (consequences_find_refused(run->consequences, run->n_consequences))
+        render_message("An approval accepts all of this:");
+    for (size_t i = 0; i < run->n_consequences; i++)
+        if (run->consequences[i]->refused)
+            render_message("  - %s: %s", run->consequences[i]->kind, run->consequences[i]->text);
+}
+
 static int report_rejection(Orlop__SourceInfo *m) {
     const Orlop__SourceRun *run = m->last;
     bool needs_login = strstr(m->detail, SOURCE_NEEDS_LOGIN);
@@ -107,6 +121,7 @@ static int report_rejection(Orlop__SourceInfo *m) {
         (void) cli_fail(EXIT_MANIFEST, "commit %.7s of %s was rejected: %s", run->commit->id,
                         m->app, render_printable(m->detail));
     }
+    print_consequences(run);
     print_next_steps(m->app, run, run->needs_approval || strstr(m->detail, SOURCE_NEEDS_APPROVAL),
                      needs_login);
     return EXIT_MANIFEST;
@@ -311,7 +326,7 @@ static const struct field fields[] = {
     {"State", "state", NULL, COLUMN, NULL},
     {"Checked", "checked_unix_ms", format_last_poll_age, COLUMN, NULL},
     {"Head", "head", show_commit, COLUMN, NULL},
-    {"Deployed", "deployed.id", show_commit, COLUMN, NULL},
+    {"Deployed", "deployed.id", show_commit, COLUMN, "SERVING"},
     {"Detail", "detail", NULL, COLUMN, NULL},
     {0}};
 
@@ -333,6 +348,7 @@ static int source_ls(struct cli *cli, int argc, char **argv) {
                                       .request = &q.base,
                                       .fields = fields,
                                       .app = &q.app,
+                                      .sorted = true,
                                       .after = warn_of_status_errors};
     return list_run(cli, &verb, argc, argv);
 }

@@ -7,13 +7,12 @@
 #include <string.h>
 
 #include "cli/client/client.h"
+#include "cli/client/consent.h"
 #include "cli/client/stored_variables.h"
 #include "cli/compose/pre_start.h"
 #include "cli/core/mode.h"
 #include "cli/core/project.h"
 #include "cli/operations/up/lifecycle.h"
-#include "cli/operations/up/shared_volumes.h"
-#include "cli/operations/up/source_data.h"
 #include "cli/operations/up/tenant_problems.h"
 #include "cli/operations/up/up.h"
 #include "proto/base/clock.h"
@@ -22,13 +21,14 @@
 
 static const struct opt others[] = {
     {0, "menu", NULL, OPT_FLAG, &(bool){0}, NULL},  /* keys for it: there are none */
-    {'y', "yes", NULL, OPT_FLAG, &(bool){0}, NULL}, /* there are no questions */
+    {'y', "yes", NULL, OPT_FLAG, &(bool){0}, NULL}, /* it names nothing to accept */
     {0},
 };
 
 static const struct usage usage = {
     .dry_run = true,
     .line = "up [OPTIONS] [SERVICE...]",
+    .may_harm = true,
     .summary = "Deploy a Compose file. Changed services are updated, failed ones are retried,\n"
                "and the rest are left alone. Waits until every service is ready, or reports why\n"
                "one is not. Ctrl-C stops waiting; the deployment continues.\n"
@@ -86,18 +86,6 @@ static int provide_images(struct cli *cli, struct client *c, struct up *up,
     return app_images_pull_or_build(&up->images, app, a);
 }
 
-static void say_shared_volumes(const struct up *up, const Orlop__App *app,
-                               const struct strv *only) {
-    for (size_t i = 0; i < app->n_services; i++) {
-        const Orlop__Service *s = app->services[i];
-        uint32_t before = 0;
-        for (size_t k = 0; up->before && k < up->before->n_services; k++)
-            if (str_eq(up->before->services[k]->service, s->name))
-                before = up->before->services[k]->replicas;
-        if (!only->n || strv_has(only, s->name)) shared_volumes_warn(app, s, before, s->replicas);
-    }
-}
-
 /* Closes C. */
 static int deploy_app(struct cli *cli, struct client *c, struct up *up, const struct args *args,
                       struct compose_project *p, struct arena *a) {
@@ -110,7 +98,6 @@ static int deploy_app(struct cli *cli, struct client *c, struct up *up, const st
     if (!r) ensure(pre_start_add_to_selection(app, &only) == 0);
     if (!r) r = apply_scale(&up->scale, app);
     if (!r) r = up_check_attach_options(up, app, &only);
-    if (!r) r = source_data_check_kept(c, app, &only);
     ensure(compose_inactive(p, &keep) == 0);
     up->images.uncertain = &uncertain;
     if (!r) r = provide_images(cli, c, up, p, &only, app, a);
@@ -118,7 +105,6 @@ static int deploy_app(struct cli *cli, struct client *c, struct up *up, const st
     up->images.uncertain = NULL;
     if (r && up->images.client && r != EXIT_INTERRUPTED && r != EXIT_NOT_RUNNING)
         tenant_problems_print(&up->images, app);
-    if (!r) say_shared_volumes(up, app, &only);
     if (!r && !cli->dry_run) r = up_follow(cli, c, up, p, args, app, &only, begin);
     client_close(c);
     if (!r && up->follow && !cli->dry_run) {
@@ -153,6 +139,7 @@ static int settle(const struct cli *cli, struct up *up) {
         return args_error(&usage, "--no-start conflicts with options that wait, follow or attach");
     if (lifecycle_parse_timeout(&usage, up->attached.timeout, &up->timeout_ms)) return EXIT_USAGE;
     if (up->creates) up->detach = true;
+    if (up->remove_orphans) consent_allow_kind(CONSEQUENCE_OTHER_PROJECT);
     if (!mode_of(cli)->by_file) up->remove_orphans = true;
     up->any_exit |= up->attached.code_from != NULL;
     up->attaches = attaches || (mode_of(cli)->attaches && !up->detach && !up->wait && !up->follow);

@@ -24,6 +24,7 @@
 
 static const struct usage usage = {
     .line = "watch [OPTIONS] [SERVICE...]",
+    .may_harm = true,
     .summary = "Watch the paths in 'develop.watch' until Ctrl-C. On a change, either rebuild the\n"
                "image, or sync the files to the containers and optionally restart them or run a\n"
                "command. Syncing needs no tools in the image.",

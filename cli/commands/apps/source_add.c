@@ -19,6 +19,7 @@
 
 static const struct usage usage = {
     .line = "source add [OPTIONS] APP URL",
+    .may_harm = true,
     .summary =
         "Deploy APP from a Git repository, now and after every push. Anyone who can push gets\n"
         "the rights of a deploy token. Waits for the first commit to be written; if that\n"
@@ -212,6 +213,7 @@ int source_add(struct cli *cli, int argc, char **argv) {
     auto_args struct args args = {0};
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     m.every_seconds = SOURCE_EVERY_DEFAULT_S;
+    uint32_t image_wait_s = UINT32_MAX;
     const struct opt opts[] = {
         {0, "ref", "REF", OPT_TEXT, &m.ref, "a branch or tag (default: the default branch)"},
         {0, "path", "DIR", OPT_TEXT, &m.path, "the project's directory in the repository"},
@@ -241,8 +243,8 @@ int source_add(struct cli *cli, int argc, char **argv) {
          "a built or imported image that those builds may use (repeatable)"},
         {0, "allow-build", NULL, OPT_FLAG, &allow_build,
          "build images as root, so push access becomes root access to the cluster"},
-        {0, "wait-for-images", "TIME", OPT_SECONDS, &m.image_wait_seconds,
-         "wait this long for CI to push each commit's images"},
+        {0, "wait-for-images", "TIME", OPT_SECONDS, &image_wait_s,
+         "wait this long for images with the commit's label; 0: deploy old images"},
         {0, "promote-only", NULL, OPT_FLAG, &promote_only,
          "deploy only what 'orlop promote' gives the app"},
         {0, "max-size", "SIZE", OPT_TEXT, &size,
@@ -253,6 +255,8 @@ int source_add(struct cli *cli, int argc, char **argv) {
         {0}};
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
+    m.allow_old_images = !image_wait_s;
+    if (image_wait_s != UINT32_MAX) m.image_wait_seconds = image_wait_s;
     if (!m.every_seconds) return args_error(&usage, "--every must be at least 1s");
     if (size && (quantity_bytes(size, &m.max_bytes) < 0 || !m.max_bytes))
         return args_error(&usage, "--max-size: '%s' is not a size such as 2g", size);

@@ -8,7 +8,6 @@
 #include "cli/client/open.h"
 #include "cli/client/wait.h"
 #include "cli/commands/subcommand.h"
-#include "cli/operations/up/data_loss.h"
 #include "cli/output/render.h"
 #include "node_data.h"
 #include "node_failovers.h"
@@ -47,6 +46,7 @@ static const struct usage demote_usage = {
     .max = -1};
 static const struct usage rm_usage = {
     .line = "node rm [OPTIONS] NODE...",
+    .may_harm = true,
     .summary = "Remove a node from the cluster and revoke its certificate.",
     .min = 1,
     .max = -1};
@@ -228,8 +228,6 @@ static int rm_one(void *ctx, struct client *c, const char *name, struct arena *)
     Orlop__NodeRemoveRequest q = ORLOP__NODE_REMOVE_REQUEST__INIT;
     bool loses_data = false;
     int r = node_data_report(c, name, !rm->force, &loses_data);
-    if (!r && data_loss_warn_snapshots(c, NULL, name, "") && !rm->force)
-        r = data_loss_wait_for_ctrl_c(c);
     if (r) return r;
     q.node = name;
     q.force = rm->force;

@@ -57,8 +57,9 @@ int node_data_report(struct client *c, const char *node, bool advise, bool *ret_
     /* ADVISE is false for `node rm --force`, which keeps the standby copies, so they do not count as lost data. */
     bool copied = report_standbys(list, node) && advise;
     size_t n = r ? 0 : info->n_only_copies;
-    if (n) render_message("%s has the only copy of:", node);
-    for (size_t i = 0; i < n; i++) render_message("  %s", info->only_copies[i]);
+    /* The forced removal lists them as its consequences. */
+    if (n && advise) render_message("%s has the only copy of:", node);
+    for (size_t i = 0; advise && i < n; i++) render_message("  %s", info->only_copies[i]);
     if (n && advise)
         render_message("To keep this data after 'orlop node rm', use 'orlop move' for volumes and "
                        "'orlop snapshot copy' for snapshots while %s is up. Images are copied to "

@@ -8,6 +8,7 @@
 static const struct usage usage = {
     .dry_run = true,
     .line = "rm [OPTIONS] [SERVICE|CONTAINER...]",
+    .may_harm = true,
     .summary = "Remove stopped containers (default: the whole app), with their files. A snapshot\n"
                "keeps the data of their anonymous volumes. The next 'up' recreates them.",
     .max = -1,

@@ -15,6 +15,7 @@
 
 static const struct usage usage = {
     .line = "run [OPTIONS] SERVICE [COMMAND] [ARG...]",
+    .may_harm = true,
     .summary = "Run a command in a new container of a service, and return its exit code. The\n"
                "service's dependencies are started first. Its ports are not published.\n"
                "The Compose files are read only where the app was last deployed from. Elsewhere\n"

@@ -6,12 +6,12 @@
 #include "cli/client/open.h"
 #include "cli/core/args.h"
 #include "cli/core/project.h"
-#include "cli/operations/up/data_loss.h"
 #include "cli/operations/up/deploy.h"
 #include "proto/base/mem.h"
 
 static const struct usage usage = {
     .line = "wait [OPTIONS] SERVICE|CONTAINER...",
+    .may_harm = true,
     .summary = "Wait until containers exit, print their exit codes, and return the last one.",
     .min = 1,
     .max = -1,
@@ -108,7 +108,6 @@ int cmd_wait(struct cli *cli, int argc, char **argv) {
     if (!r) r = client_open(cli, &c);
     if (!r) client_catch_interrupt(c);
     if (!r) r = wait_all(c, app, &args, &a, &code);
-    if (!r && down && data_loss_warn_app(c, app, NULL, 0)) r = data_loss_wait_for_ctrl_c(c);
     if (!r && down) r = remove_app(c, app, &a);
     client_close(c);
     arena_fini(&a);

@@ -24,20 +24,21 @@
 
 static const struct usage rollback_usage = {
     .line = "app rollback [OPTIONS] [APP] [SERVICE...]",
+    .may_harm = true,
     .summary = "Roll back to an older revision and wait until it runs. Without --to, the target\n"
                "is the revision that served before a failed update, or else the newest one that\n"
                "did not fail, was not rolled back, and differs in more than replica counts.\n"
-               "With SERVICEs, roll back only those. No other service moves to other volumes.\n"
-               "Secrets and variables go back too, unless --code-only is given.\n"
-               "Volume data is unchanged; 'orlop restore' brings back data.",
-    .examples = "orlop app rollback shop --code-only\n"
+               "With SERVICEs, roll back only those. This restores the Compose file and images.\n"
+               "Variables, secrets, route restrictions and databases stay as they are, and no\n"
+               "migration runs. Volume data is unchanged; 'orlop restore' brings back data.",
+    .examples = "orlop app rollback shop\n"
                 "orlop app rollback shop api --to 3",
     .max = -1,
     .dry_run = true};
 
 struct rollback_options {
     uint32_t to, timeout_s;
-    bool code_only, dry_run, detach;
+    bool code_only, all, dry_run, detach;
 };
 
 int app_is_current_service(struct cli *cli, struct client *c, const char *service, struct arena *a,
@@ -55,19 +56,14 @@ int app_is_current_service(struct cli *cli, struct client *c, const char *servic
     return r;
 }
 
-/* The first of NAMES is the app's, unless the current app has a service of that name. */
-static int begins_with_app(struct cli *cli, struct client *c, const struct args *names,
-                           struct arena *a, bool *ret) {
+int app_is_first_operand(struct cli *cli, struct client *c, const struct args *names,
+                         struct arena *a, bool *ret) {
     const Orlop__App *app = NULL;
     bool is_service = false;
     int r = names->n ? app_changes_fetch_revision(c, names->operands[0], 0, a, &app) : 0;
     if (app) r = app_is_current_service(cli, c, names->operands[0], a, &is_service);
     *ret = app && !is_service;
-    return r;
-}
-
-static void print_warnings(const char *const *warnings, size_t n) {
-    for (size_t i = 0; i < n; i++) render_message("orlop: warning: %s", warnings[i]);
+    return !r && *ret ? project_check_operand(cli, names->operands[0]) : r;
 }
 
 static int fetch_plan(struct client *c, struct rollback_client *x) {
@@ -113,7 +109,6 @@ static int roll_back(struct client *c, const Orlop__AppRollbackRequest *request,
     struct rollback_client x = {.request = *request, .arena = a};
     int r = fetch_plan(c, &x);
     if (r) return r;
-    print_warnings(x.plan->warnings, x.plan->n_warnings);
 
     const char *part = request->code_only ? "the code of " : "";
     Orlop__RequestId id;
@@ -131,7 +126,6 @@ static int roll_back(struct client *c, const Orlop__AppRollbackRequest *request,
     const Orlop__AppApplyAnswer *done = x.response;
     fprintf(stderr, "%s: revision %" PRIu64 " %s %srevision %" PRIu64 "\n", request->app,
             done->revision, done->changed ? "restores" : "already matches", part, x.plan->to);
-    print_warnings(done->warnings, done->n_warnings);
     return how->detach ? 0 : await_rollout(c, &x, done->revision, how->timeout_s);
 }
 
@@ -142,7 +136,7 @@ static int to_revision(struct cli *cli, const struct args *args,
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     bool names_app = false;
     int r = client_open(cli, &c);
-    if (!r) r = begins_with_app(cli, c, args, &a, &names_app);
+    if (!r) r = app_is_first_operand(cli, c, args, &a, &names_app);
     if (!r && !names_app) r = project_app(cli, args->n > 0, &project);
     if (r) return r;
     names_app |= !project; /* without a current app, an operand cannot be a service */
@@ -153,6 +147,7 @@ static int to_revision(struct cli *cli, const struct args *args,
     q.n_services = (size_t) args->n - names_app;
     q.to = how->to;
     q.code_only = how->code_only;
+    q.all = how->all;
     return roll_back(c, &q, how, &a);
 }
 
@@ -163,13 +158,17 @@ int app_rollback(struct cli *cli, int argc, char **argv) {
         {0, "to", "REVISION", OPT_NUMBER, &how.to,
          "revision to roll back to; 0 means the previous release"},
         {0, "code-only", NULL, OPT_FLAG, &how.code_only,
-         "keep the current secrets, variables, settings and databases"},
+         "roll back only images, commands and configs"},
+        {0, "all", NULL, OPT_FLAG, &how.all,
+         "also secrets, variables, restrictions and databases; run old migrations"},
         {'d', "detach", NULL, OPT_FLAG, &how.detach, "return once the change is stored"},
         {0, "wait-timeout", "TIME", OPT_SECONDS, &how.timeout_s, "maximum time to wait"},
         {0},
     };
     int r = args_parse(cli, &rollback_usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
+    if (how.all && how.code_only)
+        return args_error(&rollback_usage, "--all and --code-only are mutually exclusive");
     how.dry_run = cli->dry_run;
     return to_revision(cli, &args, &how);
 }

@@ -11,6 +11,7 @@
 
 static const struct usage restore_usage = {
     .line = "restore [OPTIONS] [APP|FILE] [SERVICE...|VOLUME...]",
+    .may_harm = true,
     .summary = "Restore an app, some of its services or volumes, or one path from SOURCE: the\n"
                "name of a snapshot, the number of a backup, 'latest' for the newest backup, or an\n"
                "exported file. The command shows its plan, and asks for confirmation on a\n"

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <stdio.h>
 
+#include "app_revisions.h"
 #include "cli/client/client.h"
 #include "cli/client/open.h"
 #include "cli/commands/subcommand.h"
@@ -66,8 +67,11 @@ static int snapshot_create(struct cli *cli, int argc, char **argv) {
     auto_client struct client *c = NULL;
     r = project_app(cli, args.n > 0, &app);
     if (!r) r = client_open(cli, &c);
-    if (r) return r;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    bool names_app = false;
+    if (!r && cli->project.name) r = app_is_first_operand(cli, c, &args, &a, &names_app);
+    if (r) return r;
+
     Orlop__SnapInfo *answer;
     q.memory = memory;
     q.binds = binds;

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "app_revisions.h"
+#include "cli/client/consent.h"
 #include "cli/client/hint.h"
 #include "cli/core/project.h"
 #include "cli/operations/up/app_changes.h"
@@ -206,11 +207,22 @@ static int show_and_confirm_plan(struct app_restore *x) {
     print_plan(x, plan);
     if (x->how->keep) q->keep_as = plan->keep_as;
     q->keep_optional = *q->keep_as && *plan->keep_risk;
-    if (!needs_confirmation(x->how, plan)) return 0;
+
+    /* Without a question here, the write is refused for such consequences, and says how to allow them. */
+    const bool asks = needs_confirmation(x->how, plan);
+    const bool is_refused = (asks || x->how->dry_run) &&
+                            consent_print_refused(plan->consequences, plan->n_consequences);
+    if (is_refused && x->how->dry_run) {
+        (void) consent_explain_refusal(plan->consequences, plan->n_consequences, &err);
+        return cli_fail(EXIT_FAILED, "%s", err.text);
+    }
+    if (!asks) return 0;
 
     r = prompt_confirm(keep_temp_snapshot_alive, x, SNAP_TEMPORARY_IDLE_MS / 12);
-    if (!r) replace_used_snapshot_name(x);
-    return r;
+    if (r) return r;
+    replace_used_snapshot_name(x);
+    consent_grant(plan->consequences, plan->n_consequences, plan->plan);
+    return 0;
 }
 
 /* --- the restore ----------------------------------------------------------------------------- */
@@ -243,10 +255,6 @@ static int restore_from_source(struct app_restore *x) {
     if (x->temporary) restore_remove_temp_snapshot(c, q->snapshot);
     if (r || !begins || x->how->detach) return r;
     r = swap_follow_restore(c, q->app, accepted ? accepted : before, false, x->how->timeout_s);
-    /* Also after a failure, which a restored secret may explain. */
-    if (before)
-        app_changes_warn_rolled_back_secrets(before,
-                                             app_changes_try_revision(c, q->app, 0, x->arena));
     if (*q->keep_as && (!r || r == EXIT_DEPLOYMENT)) print_how_to_recover_old_data(x, r == 0);
     return r;
 }
@@ -276,6 +284,7 @@ int restore_app(struct cli *cli, struct client *c, const struct usage *u, const 
     bool names_app = false;
     const bool may_name_app = args->n && !restore_operand_is_only_volume(args->operands[0]);
     int r = may_name_app ? operand_is_app(&x, args->operands[0], &names_app) : 0;
+    if (!r && names_app) r = project_check_operand(cli, args->operands[0]);
     if (r) return r;
     q->services = how->services = args->operands + names_app;
     q->n_services = how->n_services = (size_t) args->n - names_app;

@@ -7,9 +7,9 @@
 
 #include "cli/client/client.h"
 #include "cli/client/open.h"
-#include "cli/operations/up/data_loss.h"
 #include "cli/output/prompt.h"
 #include "cli/output/render.h"
+#include "data_loss.h"
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"

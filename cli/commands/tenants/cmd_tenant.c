@@ -10,7 +10,6 @@
 #include "cli/core/args.h"
 #include "cli/core/duration.h"
 #include "cli/core/quantity.h"
-#include "cli/operations/up/data_loss.h"
 #include "cli/output/inspect_print.h"
 #include "cli/output/render.h"
 #include "proto/base/mem.h"
@@ -54,7 +53,8 @@ static const struct usage unlock_usage = {.line = "tenant unlock NAME...",
                                           .min = 1,
                                           .max = -1};
 static const struct usage rm_usage = {
-    .line = "tenant rm NAME...",
+    .line = "tenant rm [OPTIONS] NAME...",
+    .may_harm = true,
     .summary = "Remove tenants and revoke their users' certificates. A tenant must have no apps,\n"
                "networks or secrets.",
     .min = 1,
@@ -462,10 +462,8 @@ static int remove_tenant(void *, struct client *c, const char *name, struct aren
     struct err err = {0};
     Orlop__WriteAnswer *response;
     q.name = name;
-    int r = *name && data_loss_warn_snapshots(c, name, NULL, "") ? data_loss_wait_for_ctrl_c(c) : 0;
-    if (r) return r;
     client_request_id(c, q.request = &id);
-    r = client_try(c, ORLOP__METHOD__TENANT_REMOVE, &q, a, &response, &err);
+    int r = client_try(c, ORLOP__METHOD__TENANT_REMOVE, &q, a, &response, &err);
     if (r >= 0) {
         puts(name);
         return 0;

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -25,6 +26,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/validate/source_settings.h"
+#include "redact.h"
 #include "report.h"
 #include "worker.h"
 
@@ -39,6 +41,7 @@ struct pipeline_run {
     struct client *client;
     struct compose_options options;
     struct arena arena;
+    bool is_used[VARIABLES_PER_APP]; /* for each of the job's variables: a load has read it */
 };
 
 /* --- the steps, in the jail; each returns an exit code --------------------------------------- */
@@ -64,11 +67,10 @@ static int check_and_adapt_app(struct pipeline_run *run, struct compose_project 
     const Orlop__SourceJob *job = run->job;
     const int unavailable = unavailable_check_app(run->unavailable, p, app, builds_images(job),
                                                   &run->report->temporary);
-    const int variables = obstacles_check_kept_variables(accepted, app);
     const int images = job->promotion ? promoted_images_pin(job->promotion, p, app)
                                       : obstacles_check_builds(job->settings, p, app);
     const int mounts = checkout_mounts_convert(app, compose_directory(p), accepted, &run->arena);
-    return unavailable ? unavailable : variables ? variables : images ? images : mounts;
+    return unavailable ? unavailable : images ? images : mounts;
 }
 
 static int get_images(struct pipeline_run *run, const struct app_images *how, Orlop__App *app) {
@@ -79,16 +81,21 @@ static int get_images(struct pipeline_run *run, const struct app_images *how, Or
     if (!r) report_forget_errors();
     if (builds_images(run->job) || run->job->promotion) return r;
 
-    const bool waits = run->job->settings->image_wait_seconds;
-    if (!r && !waits)
-        report->has_stale_image =
-            ci_images_warn_if_stale(how->client, how->project, app, run->commit->id);
-    report->awaits_image = run->job->is_recheck && report->has_stale_image;
-    if (report->awaits_image) return EXIT_MANIFEST;
-    if (!waits || report->outage || (r && r != EXIT_MANIFEST)) return r;
+    const Orlop__SourceSettings *settings = run->job->settings;
+    const struct ci_images images = {.client = how->client,
+                                     .project = how->project,
+                                     .commit = run->commit->id,
+                                     .needs_label = settings->image_wait_seconds,
+                                     .records = run->cli.build_reuse};
+    if (settings->allow_old_images) {
+        report->has_stale_image = !r && ci_images_warn_if_stale(&images, app);
+        report->awaits_image = run->job->is_recheck && report->has_stale_image;
+        return report->awaits_image ? EXIT_MANIFEST : r;
+    }
 
-    const int checked =
-        ci_images_check(how->client, how->project, app, run->commit->id, &report->awaits_image);
+    /* A missing image is awaited only on request: it may as well be a wrong name. */
+    if (report->outage || (r && (r != EXIT_MANIFEST || !images.needs_label))) return r;
+    const int checked = ci_images_check(&images, app, &report->awaits_image);
     report->temporary = checked == EXIT_NOT_RUNNING;
     return checked ? checked : r;
 }
@@ -113,7 +120,7 @@ static int deploy_app(struct pipeline_run *run, struct compose_project *p, Orlop
     r = check_and_adapt_app(run, p, app, accepted);
     if (!r) r = get_images(run, &up.images, app);
     if (r) {
-        obstacles_report_approval(run->client, p, app);
+        obstacles_report_approval(run->client, p, app, run->commit);
         return r;
     }
 
@@ -125,6 +132,19 @@ static int deploy_app(struct pipeline_run *run, struct compose_project *p, Orlop
     run->report->changed = up.changed;
     run->report->temporary = r == EXIT_NOT_RUNNING || up.busy;
     return r;
+}
+
+static void note_used_variables(struct pipeline_run *run, const struct compose_project *p) {
+    const Orlop__AppVariables *m = run->job->variables;
+    for (size_t i = 0; p && m && i < MIN(m->n_variables, VARIABLES_PER_APP); i++)
+        run->is_used[i] |= compose_uses_variable(p, m->variables[i]->name);
+}
+
+static void report_public_variables(struct pipeline_run *run, const struct compose_project *p) {
+    const Orlop__AppVariables *m = run->job->variables;
+    note_used_variables(run, p);
+    for (size_t i = 0; p && m && i < MIN(m->n_variables, VARIABLES_PER_APP); i++)
+        run->report->is_public[i] = redact_is_public(m->variables[i], run->is_used[i], p);
 }
 
 /* Loading stops at the first stage with an error. So the files are loaded again, with stand-ins for what is missing. */
@@ -139,7 +159,8 @@ static void report_all_obstacles(struct pipeline_run *run) {
     (void) unavailable_check_errors(run->unavailable, &run->report->temporary);
 
     if (has_app && !run->job->promotion) (void) obstacles_check_builds(run->job->settings, p, app);
-    if (has_app) obstacles_report_approval(run->client, p, app);
+    if (has_app) obstacles_report_approval(run->client, p, app, run->commit);
+    note_used_variables(run, p);
     compose_project_free(p);
 }
 
@@ -166,6 +187,7 @@ static int load_and_deploy(struct pipeline_run *run) {
     if (r) report_add_compose_errors(p); /* a build's section is read late */
     if (!is_loaded) report_all_obstacles(run);
     if (!r) note_sops_values(run, p);
+    report_public_variables(run, p);
     compose_project_free(p);
     return r;
 }
@@ -257,7 +279,12 @@ static const char *reason_of_failure(struct source_worker *w, const Orlop__Sourc
 static int interpret_report(struct source_worker *w, const struct report *report, int status,
                             Orlop__SourceRun *run, struct err *err) {
     if (status < 0 && status != -ETIMEDOUT) return status;
-    report_read_details(report, w->job->variables, run, &w->arena);
+
+    /* An empty value is not redacted, here and in the log. */
+    const Orlop__AppVariables *variables = w->job->variables;
+    for (size_t i = 0; variables && i < MIN(variables->n_variables, VARIABLES_PER_APP); i++)
+        if (report->is_public[i]) variables->variables[i]->value = "";
+    report_read_details(report, variables, run, &w->arena);
     if (status == 0) {
         run->result = report->changed ? "deployed" : "unchanged";
         run->revision = report->revision;

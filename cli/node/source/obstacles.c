@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "checkout_mounts.h"
+#include "cli/client/consent.h"
 #include "cli/core/cli.h"
 #include "proto/base/mem.h"
 #include "proto/validate/source_settings.h"
@@ -72,27 +73,6 @@ int obstacles_check_unset_variables(const struct compose_project *p, const char 
     return 0;
 }
 
-/* An unset variable in `environment: [NAME]` is an error only if the running service has it. */
-static int check_service_keeps_variables(const Orlop__Service *before, const Orlop__Service *s) {
-    const struct strv unset = {.v = s->unset_environment, .n = s->n_unset_environment};
-    int r = 0;
-    for (size_t i = 0; str_eq(before->name, s->name) && i < before->n_environment; i++)
-        if (strv_has(&unset, before->environment[i]->key))
-            r = cli_fail(EXIT_MANIFEST,
-                         "service %s would lose its variable %.100s; store it with `orlop env set`",
-                         s->name, before->environment[i]->key);
-    return r;
-}
-
-int obstacles_check_kept_variables(const Orlop__App *accepted, const Orlop__App *app) {
-    int r = 0;
-    for (size_t i = 0; accepted && i < accepted->n_services; i++)
-        for (size_t k = 0; k < app->n_services; k++)
-            if (check_service_keeps_variables(accepted->services[i], app->services[k]))
-                r = EXIT_MANIFEST;
-    return r;
-}
-
 /* --- builds ---------------------------------------------------------------------------------- */
 
 /* Without a build, the service would keep the image of an earlier commit. An image of a registry can be pulled instead. */
@@ -145,7 +125,7 @@ static Orlop__App *without_builds_and_checkout(const struct compose_project *p,
 }
 
 void obstacles_report_approval(struct client *c, const struct compose_project *p,
-                               const Orlop__App *app) {
+                               const Orlop__App *app, Orlop__Commit *commit) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__AppApplyRequest apply = ORLOP__APP_APPLY_REQUEST__INIT;
     Orlop__DryRunRequest q = ORLOP__DRY_RUN_REQUEST__INIT;
@@ -153,8 +133,15 @@ void obstacles_report_approval(struct client *c, const struct compose_project *p
     struct err err = {0};
     apply.app = without_builds_and_checkout(p, app, &a);
     apply.remove_orphans = true;
+    apply.commit = commit;
     q.apply = &apply;
-    const int r = client_try(c, ORLOP__METHOD__DRY_RUN, &q, &a, &plan, &err);
-    if (r == -EPERM && strstr(err.text, SOURCE_NEEDS_APPROVAL))
+    int r = client_try(c, ORLOP__METHOD__DRY_RUN, &q, &a, &plan, &err);
+    if (r == 0 && consequences_find_refused(plan->consequences, plan->n_consequences)) {
+        const Orlop__Consequences m = {.consequences = plan->consequences,
+                                       .n_consequences = plan->n_consequences};
+        err.code = -EBUSY; /* as the write would have failed */
+        r = consent_handle_failure(&m, &err);
+    }
+    if (r < 0 && strstr(err.text, SOURCE_NEEDS_APPROVAL))
         (void) cli_fail(EXIT_NOT_PERMITTED, "%s", err.text);
 }

@@ -14,13 +14,11 @@ must_use int obstacles_check_missing_values(const struct compose_project *survey
 /* An unset variable is an error for a source: a .env that Git ignores would otherwise empty a running app's passwords. */
 must_use int obstacles_check_unset_variables(const struct compose_project *p,
                                              const char *preview_of);
-/* ACCEPTED may be NULL. */
-must_use int obstacles_check_kept_variables(const Orlop__App *accepted, const Orlop__App *app);
 must_use int obstacles_check_builds(const Orlop__SourceSettings *m, struct compose_project *p,
                                     const Orlop__App *app);
 
 /* For an APP that is not written because of another error: reports the approval that it would also need. */
 void obstacles_report_approval(struct client *c, const struct compose_project *p,
-                               const Orlop__App *app);
+                               const Orlop__App *app, Orlop__Commit *commit);
 
 #endif

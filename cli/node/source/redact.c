@@ -3,13 +3,14 @@
 
 #include <ctype.h>
 #include <string.h>
+#include <strings.h>
 
 #include "cli/core/cli.h"
 #include "proto/base/mem.h"
 #include "proto/validate/source_settings.h"
 
 /* Messages cut long values, so this much of a value's start counts as the value. A shorter one must be a whole word. */
-enum { PREFIX_BYTES = 8 };
+enum { PREFIX_BYTES = 8, WORD_BYTES = 16 };
 
 struct search {
     const char *text;
@@ -71,6 +72,17 @@ static void replace_hidden(char *text, const struct search *s) {
         if (run <= strlen("***")) *to++ = (char) (run ? '*' : text[at]);
     }
     *to = '\0';
+}
+
+bool redact_is_public(const Orlop__Variable *v, bool is_used, const struct compose_project *p) {
+    static const char *const settings[] = {"true", "false", "none",    "null", "debug",
+                                           "info", "warn",  "warning", "error"};
+    const size_t len = strspn(v->value, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ-_");
+    if (v->file || v->value[len] || len > WORD_BYTES) return false;
+
+    for (size_t i = 0; i < array_len(settings); i++)
+        if (strcasecmp(v->value, settings[i]) == 0) return true;
+    return !is_used || compose_files_contain(p, v->value);
 }
 
 void redact_variables(char *text, const Orlop__AppVariables *m) {

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "cli/client/consent.h"
 #include "cli/core/cli.h"
 #include "proto/base/mem.h"
 #include "proto/validate/source_settings.h"
@@ -10,6 +11,8 @@
 #include "worker.h"
 
 static struct strv errors, missing_variables;
+static struct arena consequences_arena;
+static struct consequences consequences = {.arena = &consequences_arena};
 
 /* --- in the jail ----------------------------------------------------------------------------- */
 
@@ -32,8 +35,16 @@ static void add_error(const char *text) {
         ensure(strv_add(&errors, line) == 0);
 }
 
+static void add_consequence(const Orlop__Consequence *m) {
+    for (int kind = 0; kind <= CONSEQUENCE_NOTICE; kind++)
+        if (str_eq(m->kind, consequence_kind_names[kind]))
+            consequence_add(&consequences, kind, m->object, m->remedy, "%s", m->text);
+}
+
 void report_collect_errors(void) {
     cli_observe_errors(add_error);
+    arena_init(&consequences_arena, CONSEQUENCES_BUDGET_BYTES);
+    consent_await_approval(add_consequence);
 }
 
 void report_forget_errors(void) {
@@ -64,12 +75,30 @@ void report_set_missing_variables(const struct strv *names) {
         ensure(strv_take(&missing_variables, need(mem_printf("%.100s", names->v[i]))) == 0);
 }
 
+/* They are stored with the run, so their size is limited. */
+static void attach_consequences(Orlop__SourceRun *m) {
+    static Orlop__Consequence more = ORLOP__CONSEQUENCE__INIT;
+    size_t bytes = 0;
+    m->consequences = consequences.v;
+    for (; m->n_consequences < consequences.n; m->n_consequences++) {
+        bytes += orlop__consequence__get_packed_size(consequences.v[m->n_consequences]);
+        if (bytes <= REPORT_CONSEQUENCES_BYTES) continue;
+        more.kind = consequence_kind_names[CONSEQUENCE_WIDER_ACCESS];
+        more.object = "*";
+        more.text = "there is more than can be listed here; read the Compose files";
+        more.refused = true;
+        m->consequences[m->n_consequences++] = &more;
+        return;
+    }
+}
+
 void report_write_details(struct report *r, Orlop__SourceBuild **builds, size_t n_builds) {
     Orlop__SourceRun m = ORLOP__SOURCE_RUN__INIT;
     m.errors = errors.v, m.n_errors = errors.n;
     m.missing_variables = missing_variables.v, m.n_missing_variables = missing_variables.n;
     m.builds = builds, m.n_builds = n_builds;
     m.needs_approval = report_mentions(SOURCE_NEEDS_APPROVAL);
+    if (errors.n) attach_consequences(&m);
     /* The rest always fits. An image without a record is only built again. */
     while (orlop__source_run__get_packed_size(&m) > sizeof r->details) m.n_builds--;
     r->len = orlop__source_run__pack(&m, r->details);
@@ -102,4 +131,11 @@ void report_read_details(const struct report *r, const Orlop__AppVariables *vari
     run->n_missing_variables = m->n_missing_variables;
     run->builds = m->builds, run->n_builds = m->n_builds;
     run->needs_approval = m->needs_approval;
+
+    /* Not redacted: an administrator must see the paths that an approval grants. */
+    for (size_t i = 0; i < m->n_consequences; i++) {
+        const Orlop__Consequence *c = m->consequences[i];
+        make_all_printable((const char *[]){c->kind, c->object, c->text, c->remedy}, 4);
+    }
+    run->consequences = m->consequences, run->n_consequences = m->n_consequences;
 }

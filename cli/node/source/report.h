@@ -5,13 +5,15 @@
 #define ORLOP_CLI_SOURCE_REPORT_H
 
 #include "cli/compose/compose.h"
+#include "proto/validate/variables.h"
 #include "source.pb-c.h"
 
 enum {
     REPORT_ERRORS_MAX = 12,
     REPORT_ERROR_BYTES = 500,
     REPORT_VARIABLES_MAX = 200,
-    REPORT_BYTES = 48 << 10
+    REPORT_BYTES = 80 << 10,
+    REPORT_CONSEQUENCES_BYTES = 32 << 10, /* of those */
 };
 
 struct report {
@@ -21,6 +23,7 @@ struct report {
     bool outage;    /* its cause is a registry that is unavailable */
     bool awaits_image, has_stale_image;
     bool sops_values_differ;
+    bool is_public[VARIABLES_PER_APP]; /* for each of the job's variables: redact.h */
     size_t len;
     uint8_t details[REPORT_BYTES]; /* a SourceRun with `errors`, and the fields after it */
 };

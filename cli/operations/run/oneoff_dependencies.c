@@ -54,7 +54,7 @@ static void omit_contents_of_other_services(Orlop__App *app, const struct strv *
 
 /* Completes Q and sends it. */
 static int apply_services(struct client *c, Orlop__AppApplyRequest q,
-                          const struct compose_project *project, const struct strv *only,
+                          struct compose_project *project, const struct strv *only,
                           struct arena *a) {
     auto_strv struct strv keep = {0}, ranked = {0};
     ensure(compose_inactive(project, &keep) == 0);
@@ -69,15 +69,19 @@ static int apply_services(struct client *c, Orlop__AppApplyRequest q,
     q.checkout = checkout_id(compose_directory(project), a);
     omit_contents_of_other_services(q.app, only);
 
-    const Orlop__AppApplyAnswer *done;
-    const int r = client_call_write(c, ORLOP__METHOD__APP_APPLY, &q, a, &done);
-    for (size_t i = 0; !r && i < done->n_warnings; i++)
-        render_message("orlop: warning: %s", done->warnings[i]);
-    return r;
+    if (compose_origins(project, a, &q) < 0) return cli_fail(EXIT_MANIFEST, "the app is too large");
+
+    /* A service without replicas is only a placeholder, so its count must not look like one from `scale`. */
+    size_t kept = 0;
+    for (size_t i = 0; i < q.n_origins; i++)
+        if (revisions_find_service(q.app, q.origins[i]->service)->replicas)
+            q.origins[kept++] = q.origins[i];
+    q.n_origins = kept;
+    return client_write(c, ORLOP__METHOD__APP_APPLY, &q);
 }
 
 int oneoff_dependencies_deploy(struct client *c, const struct oneoff *o,
-                               const struct compose_project *project, Orlop__App *app,
+                               struct compose_project *project, Orlop__App *app,
                                struct arena *a) {
     const Orlop__AppStatusAnswer *status;
     int r = fetch_status(c, app->name, a, &status);

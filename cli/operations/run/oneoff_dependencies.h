@@ -9,7 +9,7 @@
 
 /* Deploys them from PROJECT, as `up` does, and waits for them. Modifies APP, the project's manifest. */
 must_use int oneoff_dependencies_deploy(struct client *c, const struct oneoff *o,
-                                        const struct compose_project *project, Orlop__App *app,
+                                        struct compose_project *project, Orlop__App *app,
                                         struct arena *a);
 /* Only starts their stopped containers: nothing is replaced, and no migration runs again. APP is the one-off's manifest. */
 must_use int oneoff_dependencies_start(struct client *c, const struct oneoff *o,

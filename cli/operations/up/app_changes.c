@@ -8,23 +8,6 @@
 #include "proto/base/str.h"
 #include "proto/model/revision.h"
 
-static void warn_if_reverted(const Orlop__App *before, const Orlop__App *after, const char *noun,
-                             const char *name) {
-    if (!revisions_resource_changed(before, after, noun, name)) return;
-    fprintf(stderr,
-            "orlop: warning: this restores an earlier value of %s %s; if that value is no "
-            "longer valid, deploy the current one with 'orlop up'\n",
-            noun, name);
-}
-
-void app_changes_warn_rolled_back_secrets(const Orlop__App *before, const Orlop__App *after) {
-    if (!before || !after) return;
-    for (size_t i = 0; i < after->n_secrets; i++)
-        warn_if_reverted(before, after, "secret", after->secrets[i]->name);
-    for (size_t i = 0; i < after->n_configs; i++)
-        warn_if_reverted(before, after, "config", after->configs[i]->name);
-}
-
 void app_changes_list_affected_services(const Orlop__App *before, const Orlop__App *after,
                                         const struct strv *except, struct strv *ret) {
     for (size_t i = 0; before && after && i < after->n_services; i++) {

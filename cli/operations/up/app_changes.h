@@ -14,8 +14,6 @@ const Orlop__App *app_changes_try_revision(struct client *c, const char *app, ui
                                            struct arena *a);
 /* The same for the newest revision or, if that was rejected, the accepted release. */
 const Orlop__App *app_changes_try_accepted(struct client *c, const char *app, struct arena *a);
-/* Warns about each secret and config to which a restore gives another value. Either revision may be NULL. */
-void app_changes_warn_rolled_back_secrets(const Orlop__App *before, const Orlop__App *after);
 /* Adds to RET the services that mount a changed secret or config, and are not in EXCEPT. Either revision may be NULL. */
 void app_changes_list_affected_services(const Orlop__App *before, const Orlop__App *after,
                                         const struct strv *except, struct strv *ret);

@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "apply_request.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "deploy.h"
 #include "orphans.h"
 #include "proto/base/mem.h"
+
+enum { ORIGINS_BYTES = 64 << 20 };
 
 static void add_all(struct strv *to, const struct strv *from) {
     for (size_t i = 0; from && i < from->n; i++) ensure(strv_add(to, from->v[i]) == 0);
@@ -23,7 +26,13 @@ static void add_failed_services(struct strv *to, const Orlop__AppStatusAnswer *b
     }
 }
 
-void apply_request_init(struct apply_request *r, const struct apply_options *o) {
+static bool names_count(const struct strv *scale, const char *service) {
+    for (size_t i = 0; scale && i < scale->n; i++)
+        if (str_starts(scale->v[i], service) && scale->v[i][strlen(service)] == '=') return true;
+    return false;
+}
+
+int apply_request_init(struct apply_request *r, const struct apply_options *o) {
     auto_strv struct strv active = {0}, in_file = {0};
     *r = (struct apply_request){.message = ORLOP__APP_APPLY_REQUEST__INIT};
     for (size_t i = 0; i < o->app->n_services; i++)
@@ -47,6 +56,13 @@ void apply_request_init(struct apply_request *r, const struct apply_options *o) 
     q->keep = o->keep->v, q->n_keep = o->keep->n;
     q->ranked = r->ranked.v, q->n_ranked = r->ranked.n;
     q->force_recreate = r->recreate.v, q->n_force_recreate = r->recreate.n;
+
+    arena_init(&r->arena, ORIGINS_BYTES);
+    if (compose_origins(o->project, &r->arena, q) < 0) return -E2BIG;
+    for (size_t i = 0; i < q->n_origins; i++)
+        if (o->resets_counts || names_count(o->scale, q->origins[i]->service))
+            q->origins[i]->keep_replicas = false;
+    return 0;
 }
 
 void apply_request_fini(struct apply_request *r) {
@@ -54,6 +70,7 @@ void apply_request_fini(struct apply_request *r) {
     strv_fini(&r->only);
     strv_fini(&r->ranked);
     strv_fini(&r->recreate);
+    arena_fini(&r->arena);
 }
 
 const char *apply_request_error_to_compose_key(const char *text, char path[static APPLY_PATH_MAX]) {

@@ -15,6 +15,9 @@ struct apply_options {
     const struct strv *recreate;          /* replaced even if unchanged and healthy; may be NULL */
     bool skip_failed;                     /* do not also replace the services that have failed */
     bool remove_orphans;
+    const struct strv
+        *scale;         /* SERVICE=COUNT for those whose count the command names; may be NULL */
+    bool resets_counts; /* a count from `scale` does not stay */
 };
 
 struct apply_request {
@@ -22,9 +25,11 @@ struct apply_request {
         message;         /* borrows the app and `keep`; the caller sets `request` and `files` */
     struct strv orphans; /* services that are not in the file and keep running */
     struct strv only, ranked, recreate;
+    struct arena arena; /* of the origins */
 };
 
-void apply_request_init(struct apply_request *r, const struct apply_options *o);
+/* Call apply_request_fini() even after -E2BIG, which means that the project is too large. */
+must_use int apply_request_init(struct apply_request *r, const struct apply_options *o);
 void apply_request_fini(struct apply_request *r);
 
 enum { APPLY_PATH_MAX = 256 };

@@ -321,19 +321,6 @@ static void say_notes(const struct deploy *d, const Orlop__AppStatusAnswer *a) {
     }
 }
 
-/* Warns once, when the first canary stage begins. Nobody knows yet how many requests it will get. */
-static void warn_of_canary_without_traffic(struct progress *p, const struct deploy *d,
-                                           struct deploy_seen *seen,
-                                           const Orlop__AppStatusAnswer *a) {
-    for (size_t i = 0; d->updates && !seen->canary && i < a->n_services; i++) {
-        if (!a->services[i]->canary || !concerns(d, a->services[i]->service)) continue;
-        seen->canary = true;
-        progress_erase(p);
-        render_message("orlop: warning: a canary with too few requests for a comparison is "
-                       "promoted anyway, unless most of them fail");
-    }
-}
-
 /* The app's next status, shown. 0, or the exit code with which the waiting is over. */
 static int look(struct client *c, const struct deploy *d, struct progress *p,
                 struct deploy_seen *seen, uint32_t hold_ms, struct arena *arena,
@@ -348,7 +335,6 @@ static int look(struct client *c, const struct deploy *d, struct progress *p,
     r = deploy_check_replaced(a, d->revision, d->only, d->n_only);
     if (!r) r = check_replicas(a, d);
     if (r) return r;
-    warn_of_canary_without_traffic(p, d, seen, a);
     *ret_tally = show(p, d, a);
     if (ret_tally->failed) return say_failed(c, d, a);
 

@@ -25,7 +25,6 @@ struct deploy {
 struct deploy_seen {
     uint64_t revision;  /* report whether this revision was superseded; 0: none */
     bool last_good;     /* also request the last revision that became ready */
-    bool canary;        /* the user has been warned about a canary stage */
     uint64_t mark, idx; /* that status's change marker and log index */
 };
 must_use int deploy_next_status(struct client *c, const char *app, struct deploy_seen *seen,

@@ -6,13 +6,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/client/consent.h"
 #include "cli/client/dry_run.h"
 #include "cli/client/open.h"
 #include "cli/client/stored_variables.h"
 #include "cli/core/duration.h"
 #include "cli/core/mode.h"
 #include "cli/core/project.h"
-#include "data_loss.h"
 #include "deploy.h"
 #include "proto/base/backoff.h"
 #include "proto/base/clock.h"
@@ -59,7 +59,6 @@ struct run {
     size_t n, room;
     struct map by_key; /* "<app>/<name>" -> index + 1 */
     bool by_service;   /* a whole service or app is selected */
-    bool loses_data;
     uint64_t timeout_ms;
     struct wait wait;
     int64_t explain_at_ms;
@@ -227,8 +226,6 @@ static bool is_start_pending(Orlop__LifeVerb verb, const Orlop__TaskInfo *t) {
 }
 
 static void select_container(struct run *x, const Orlop__TaskInfo *t, bool ended) {
-    if (x->life->verb == ORLOP__LIFE_VERB__LIFE_REMOVE && !x->life->volumes)
-        x->loses_data |= data_loss_warn_container(t);
     add_container(x, (struct container){.app = t->app,
                                         .name = t->name,
                                         .service = t->service,
@@ -653,9 +650,8 @@ static int select_confirm_and_apply(struct run *x) {
         bool yes = l->confirm(l, &names);
         strv_fini(&names);
         if (!yes) return 0;
-    } else if (!r && x->loses_data && !x->dry_run && !(l->confirm && l->force)) {
-        r = data_loss_wait_for_ctrl_c(x->client);
     }
+    if (l->confirm && l->force) consent_allow_kind(CONSEQUENCE_DATA_LOSS);
     if (!r && x->dry_run && l->verb == ORLOP__LIFE_VERB__LIFE_REMOVE && has_running(x))
         return preview_removal(x);
     if (!r && x->dry_run) return send_command_and_wait(x, l->verb, false);

@@ -11,6 +11,7 @@
 #include "cli/client/client.h"
 #include "cli/client/dry_run.h"
 #include "cli/compose/pre_start.h"
+#include "cli/core/mode.h"
 #include "cli/output/render.h"
 #include "deploy.h"
 #include "no_recreate.h"
@@ -166,8 +167,6 @@ static int submit_apply_request(struct client *c, struct up *up, Orlop__AppApply
     up->busy = r == -EBUSY || r == -EAGAIN || r == -ENOSPC;
     if (r == -EINVAL) return report_rejection(up, err.text);
     if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
-    for (size_t i = 0; i < done->n_warnings; i++)
-        render_message("orlop: warning: %s", done->warnings[i]);
     print_apply_result(app->name, done);
     up->revision = done->revision;
     up->changed = done->changed;
@@ -191,9 +190,14 @@ int up_write(struct client *c, struct up *up, const struct args *args, Orlop__Ap
         .keep = keep,
         .recreate = up->force_recreate || up->recreate_deps ? &recreate : NULL,
         .skip_failed = up->force_recreate,
-        .remove_orphans = up->remove_orphans};
+        .remove_orphans = up->remove_orphans,
+        .scale = &up->scale,
+        .resets_counts = mode_of(up->images.cli)->allows_harm};
     struct apply_request request;
-    apply_request_init(&request, &options);
+    if (apply_request_init(&request, &options) < 0) {
+        apply_request_fini(&request);
+        return cli_fail(EXIT_MANIFEST, "the app is too large");
+    }
     orphans_warn(&request.orphans);
     Orlop__AppApplyRequest *q = &request.message;
     Orlop__RequestId id;

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* The canary feature: tells the proxies how to split requests, and promotes or reverts the release. */
+#include "proto/validate/check_canary.h"
 #include "reports.h"
 #include "scheduler/api/describe.h"
 #include "scheduler/api/why.h"
@@ -103,12 +104,9 @@ static bool has_sticky_route(const Orlop__Service *def) {
     return false;
 }
 
-/* Cookies keep all of the route's traffic on the old replicas, so the canary has neither passed nor failed. */
-static bool awaits_new_sticky_client(const struct service *svc, const Orlop__CanaryCounts *counts) {
-    char reason[VERDICT_REASON_MAX];
-    return !counts->new_requests && has_sticky_route(rule_wanted(svc)->def) &&
-           canary_is_active(svc) &&
-           verdict_got_too_few_requests(counts, canary_config(svc)->percent, reason);
+/* Missing evidence is no success. With sticky sessions, only new clients can provide it. */
+static bool awaits_requests(const struct service *svc, const Orlop__CanaryCounts *counts) {
+    return counts->new_requests < canary_min_requests(canary_config(svc));
 }
 
 static bool old_revision_serves(const struct service *svc) {
@@ -151,7 +149,7 @@ static void evaluate_canary(struct sched *s, const struct service *svc) {
     if (verdict == VERDICT_PROMOTE && tally.known && !tally.counts.new_requests)
         verdict = decide_without_requests(svc, sched_now_ms(s), reason);
     if (verdict == VERDICT_WAIT ||
-        (verdict == VERDICT_PROMOTE && awaits_new_sticky_client(svc, &tally.counts)))
+        (verdict == VERDICT_PROMOTE && awaits_requests(svc, &tally.counts)))
         return;
     Orlop__EntryCanaryVerdict e = ORLOP__ENTRY_CANARY_VERDICT__INIT;
     e.app = svc->app->name;
@@ -202,6 +200,14 @@ static int add_canary_to_proxy_view(const struct service *svc, const struct node
 
 /* --- status ---------------------------------------------------------------------------------- */
 
+static bool is_waiting_for_requests(const struct describe *d, const struct service *svc) {
+    const int64_t until_ms = canary_stage_end_ms(svc);
+    if (!d->sched || !until_ms || d->now_ms < until_ms) return false;
+    const struct canary_tally tally =
+        canary_reports_sum(feature_data(d->sched, &canary_feature), svc);
+    return !tally.missing && awaits_requests(svc, &tally.counts);
+}
+
 /* The text does not count down, because `up` prints a line for each change. */
 static char *describe_stage(struct describe *d, const struct service *svc) {
     const Orlop__Canary *config = canary_config(svc);
@@ -213,9 +219,12 @@ static char *describe_stage(struct describe *d, const struct service *svc) {
         if (tally.missing)
             return describe_printf(d, "waiting for the request counts of route node %s",
                                    tally.missing);
-        if (awaits_new_sticky_client(svc, &tally.counts))
-            return describe_printf(
-                d, "waiting for a new client of its sticky route, or for `orlop canary promote`");
+        if (awaits_requests(svc, &tally.counts))
+            return describe_printf(d, "waiting for %u requests%s, or for `orlop canary promote`",
+                                   canary_min_requests(config),
+                                   has_sticky_route(rule_wanted(svc)->def)
+                                       ? " from new clients of its sticky route"
+                                       : "");
     }
     unsigned long long seconds = config->duration_ms / 1000;
     char time[32];
@@ -234,6 +243,7 @@ static int add_canary_status(struct describe *d, const struct service *svc,
     out->canary = true;
     out->detail =
         stage ? describe_printf(d, "the canary is %s; see `orlop canary ls`", stage) : NULL;
+    if (out->detail && is_waiting_for_requests(d, svc)) out->blocker = out->detail;
     return out->detail ? 0 : -ENOMEM;
 }
 

@@ -173,7 +173,7 @@ static void add_message(struct settings *s, char *path, const ProtobufCMessage *
         put_hash(&s->value, &c->data);
         buf_printf(&s->value, " %s %d", c->external, c->is_template);
         add_setting(s, path, true);
-    } else {
+    } else if (m->descriptor != &orlop__origin__descriptor) {
         for (unsigned i = 0; i < m->descriptor->n_fields && !s->failed; i++)
             add_field(s, path, m, &m->descriptor->fields[i]);
     }

@@ -8,12 +8,15 @@
 #include "proto/base/str.h"
 #include "proto/model/revision.h"
 #include "proto/model/tenant.h"
+#include "scheduler/api/consent.h"
 #include "scheduler/api/handlers.h"
 #include "scheduler/fanout/fanout.h"
 #include "scheduler/features/descriptors.h"
 #include "scheduler/state/apps/checkout.h"
+#include "scheduler/state/consequences/consequences.h"
 #include "scheduler/state/release/app_history.h"
 #include "scheduler/state/release/draft.h"
+#include "scheduler/state/release/serving.h"
 #include "scheduler/state/rollback/rollback.h"
 
 static const struct app *find_app(const struct sched *s, struct bus_stream *stream,
@@ -88,18 +91,6 @@ static bool list_failures(const struct app *a, const struct spec *p, struct aren
     return true;
 }
 
-/* A rollback has the commit of its target or, if that was not recorded, of the retained revision that it equals. */
-static const Orlop__Commit *commit_at(const struct app *a, size_t index) {
-    const struct spec *p = app_history_at(a, index), *older;
-    while (p->cause == SPEC_ROLLBACK && (older = app_history_at(a, ++index))) {
-        if (older->revision == p->rollback_to)
-            p = older;
-        else if (older->commit && !revisions_differ(p->app, older->app, NULL, 0))
-            return older->commit;
-    }
-    return p->commit;
-}
-
 static bool was_rejected(const struct spec *p) {
     return *p->revert_reason && p->cause < SPEC_REVERT;
 }
@@ -130,6 +121,7 @@ static const Orlop__App *replaced_manifest(const struct app *a, size_t index, st
 }
 
 static bool list_revisions(const struct app *a, struct arena *arena, Orlop__AppHistory *ret) {
+    const struct spec *serving = serving_of(a).revision;
     struct spec *p;
     ret->revisions = arena_alloc(arena, (a->n_history + 1) * sizeof(void *));
     for (size_t i = 0; ret->revisions && (p = app_history_at(a, i)); i++) {
@@ -140,7 +132,10 @@ static bool list_revisions(const struct app *a, struct arena *arena, Orlop__AppH
         m->time_unix_ms = p->created_ms;
         m->rollback_to = p->rollback_to;
         m->candidate = app_history_is_candidate(a, p);
-        m->commit = (Orlop__Commit *) (uintptr_t) commit_at(a, i);
+        m->serving = p == serving;
+        m->commit =
+            (Orlop__Commit *) (uintptr_t) (p->cause == SPEC_ROLLBACK ? serving_commit_of(a, p)
+                                                                     : p->commit);
         if (p->cause && !add_revision_cause(p, arena, m)) return false;
         m->user = !*p->author && p->cause >= SPEC_REVERT ? "(automatic)" : p->author;
         if (!list_failures(a, p, arena, m)) return false;
@@ -201,7 +196,9 @@ static void handle_rollback_plan(struct sched *s, struct bus_stream *stream,
     struct rollback rollback;
     struct err why = {0};
     SCOPED_ARENA(arena, SPEC_BUDGET_BYTES);
-    if (rollback_prepare(&s->state, r, &arena, &rollback, &why) < 0) {
+    if (rollback_prepare(&s->state, r, &arena, &rollback, &why) < 0 ||
+        consequences_of_write(&s->state, ORLOP__ENTRY__WHAT_APP_APPLY, &rollback.apply,
+                              &rollback.notes, &why) < 0) {
         bus_fail(stream, why.code, "%s", why.text);
         return;
     }
@@ -211,6 +208,7 @@ static void handle_rollback_plan(struct sched *s, struct bus_stream *stream,
     diff.from = rollback.plan.revision;
     diff.to = rollback.plan.to;
     rollback.plan.diff = &diff;
+    consent_fill_response(&rollback.plan.base, &rollback.notes);
     const int e = app_diff_compute(newest->app, rollback.manifest, false, &arena, &diff);
     respond(stream, &arena, e < 0 ? NULL : &rollback.plan.base);
 }

@@ -7,7 +7,6 @@
 #include "path_check.h"
 #include "proto/codec/list_limit.h"
 #include "proto/model/revision.h"
-#include "proto/model/rollback_effects.h"
 #include "proto/validate/check.h"
 #include "replaced.h"
 #include "scheduler/api/blocker.h"
@@ -22,6 +21,7 @@
 #include "scheduler/features/snapshots/state/selection.h"
 #include "scheduler/features/snapshots/swapper.h"
 #include "scheduler/state/apps/names.h"
+#include "scheduler/state/consequences/consequences.h"
 #include "temporary.h"
 
 /* Stable across retries of a request. Returns 0 only if the request has no ID. */
@@ -116,43 +116,22 @@ static int plan_rollback(struct arena *a, const struct state *s, const Orlop__Sn
     const struct rollback_options o = {r->services, r->n_services, r->path,
                                        r->binds ? ROLLBACK_BINDS_OVERWRITE : ROLLBACK_BINDS_LEAVE};
     int e = rollback_plan_with(a, s, m, &o, ret, why);
+    ret->consent = r->consent;
     if (e < 0 || !*r->keep_as) return e;
     ret->swap->keep_as = r->keep_as;
     ret->swap->keep_optional = r->keep_optional;
     return check_pre_restore_snapshot_name(s, m->app, r->keep_as, why);
 }
 
-/* A client that does not wait cannot compare the revisions afterwards. */
-static void note_restored_secrets(struct arena *a, const struct app *now,
-                                  const Orlop__SwapBeginRequest *q, Orlop__SnapRollbackPlan *plan) {
-    const Orlop__App *restored = q->manifest;
-    const struct strv only = {.v = q->swap->only, .n = q->swap->n_only};
-    char text[ERR_TEXT_MAX];
-    for (size_t i = 0; now && restored && i < restored->n_secrets; i++) {
-        const char *name = restored->secrets[i]->name;
-        if (!revisions_resource_changed(now->spec->app, restored, "secret", name) ||
-            !revisions_services_need(restored, &only, "secret", name))
-            continue;
-        snprintf(text, sizeof text, "secret %.128s gets its earlier value", name);
-        PB_LIST_ADD(a, plan, notes, arena_strdup(a, text));
-    }
-}
-
-static void note_moved_mounts(struct arena *a, const struct app *now,
-                              const Orlop__SwapBeginRequest *q, Orlop__SnapRollbackPlan *plan) {
-    const Orlop__App *restored = q->manifest;
-    const struct strv only = {.v = q->swap->only, .n = q->swap->n_only};
-    char text[ERR_TEXT_MAX];
-    for (size_t i = 0; now && restored && i < restored->n_services; i++) {
-        const char *service = restored->services[i]->name;
-        if (only.n && !strv_has(&only, service)) continue;
-        const char *path = rollback_find_moved_mount(now->spec->app, restored, service, a);
-        if (!path) continue;
-
-        snprintf(text, sizeof text, "%.64s will no longer see the data that it now has at %.100s",
-                 service, path);
-        PB_LIST_ADD(a, plan, notes, arena_strdup(a, text));
-    }
+/* The plan's own warnings are about the swap, and stay. */
+static void list_restore_consequences(struct arena *a, const struct state *s,
+                                      const Orlop__SwapBeginRequest *begin,
+                                      Orlop__SnapRollbackPlan *plan, struct err *why) {
+    struct consequences list = {.arena = a};
+    if (consequences_of_write(s, ORLOP__ENTRY__WHAT_SWAP_BEGIN, begin, &list, why) < 0) return;
+    plan->consequences = list.v;
+    plan->n_consequences = list.n;
+    plan->plan = list.plan;
 }
 
 void api__snapshot_rollback_plan(struct sched *s, struct bus_stream *stream,
@@ -167,8 +146,7 @@ void api__snapshot_rollback_plan(struct sched *s, struct bus_stream *stream,
     if (m && plan_rollback(&a, &s->state, m, r, &begin, &why) == 0) {
         plan.moment_unix_ms = m->moment_unix_ms;
         rollback_describe(&a, &s->state, &begin, &plan);
-        note_restored_secrets(&a, state_app(&s->state, m->app), &begin, &plan);
-        note_moved_mounts(&a, state_app(&s->state, m->app), &begin, &plan);
+        list_restore_consequences(&a, &s->state, &begin, &plan, &why);
         replaced_plan_pre_restore_snapshot(s, &a, begin.swap, &plan);
     }
     if (a.exhausted) err_say(&why, -ENOMEM, "out of memory");

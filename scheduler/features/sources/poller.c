@@ -18,6 +18,7 @@
 #include "scheduler/features/images/distribute.h"
 #include "scheduler/features/variables/state/variables.h"
 #include "scheduler/state/release/app_history.h"
+#include "scheduler/state/release/serving.h"
 #include "scheduler/state/rows.h"
 #include "sources_data.h"
 #include "state/sources.h"
@@ -69,7 +70,9 @@ struct watch {
     bool is_recheck;                         /* the cycle deploys only if that has happened */
     bool awaits_image;                       /* ERROR names an image that CI has yet to push */
     bool is_promoted;                        /* HEAD is the commit of the source's promotion */
-    char polled[ID_MAX];                     /* the commit of the ref */
+    char approved[ID_MAX];           /* the commit that an administrator has approved last */
+    uint64_t approved_variables_idx; /* the version of the app's variables at that time */
+    char polled[ID_MAX];             /* the commit of the ref */
     char head[ID_MAX], full_ref[REF_MAX], error[ERR_TEXT_MAX];
     char app[];
 };
@@ -219,12 +222,13 @@ void poller_describe(struct sched *s, const Orlop__StoredSource *m,
     const struct app *a = state_app(&s->state, out->app);
     out->app_revision = a ? state_revision(a) : 0;
     out->created_unix_ms = m->created_unix_ms;
-    for (size_t i = m->n_runs; i-- > 0;)
-        if (!source_run_is_rejected(m->runs[i])) out->deployed = m->runs[i]->commit;
+    out->deployed = (Orlop__Commit *) (uintptr_t) serving_of(a).commit;
     if (!m->n_runs) return;
     storage->last = *m->runs[0];
     storage->last.log = no_log;
     storage->last.n_builds = 0;
+    if (s->for_onlooker)
+        storage->last.n_consequences = 0; /* they may quote the values of variables */
     out->last = &storage->last;
 }
 
@@ -338,6 +342,10 @@ static void queue_deployment_if_needed(struct watch *w) {
         }
         w->wish = (struct sync_wish){0};
     }
+    if (*w->wish.approved) {
+        memcpy(w->approved, w->wish.approved, sizeof w->approved);
+        w->approved_variables_idx = variables_version(&w->sched->state, w->app);
+    }
     if (clock_mono_ms() < w->retry_ms) {
         end_poll_cycle(w, false);
         return;
@@ -439,10 +447,20 @@ static void retry_deployment_later(struct watch *w, const Orlop__StoredSource *m
 /* Whether the deployment has failed for a reason that may pass, and not for too long. */
 static bool may_retry(const struct watch *w, const Orlop__StoredSource *m,
                       const Orlop__SourceResult *result) {
-    const int64_t limit_ms =
-        result->awaits_image ? (int64_t) m->settings->image_wait_seconds * 1000 : RETRY_MS;
+    const int64_t limit_ms = result->awaits_image ? source_image_wait_ms(m->settings) : RETRY_MS;
     if (!result->run || !result->run->commit) return true;
     return *result->error && clock_mono_ms() - w->failing_ms < limit_ms;
+}
+
+/* An approval stays with its commit, so that another obstacle does not need a second one. A changed variable ends it,
+* because the commit may ask for other access then. */
+static bool is_approved(const struct watch *w, const Orlop__StoredSource *m) {
+    const uint64_t variables_idx = variables_version(&w->sched->state, w->app);
+    if (str_eq(w->approved, w->head) && w->approved_variables_idx == variables_idx) return true;
+
+    const Orlop__SourceRun *last = m->n_runs ? m->runs[0] : NULL;
+    return last && last->approved && source_run_is_rejected(last) &&
+           str_eq(last->commit->id, w->head) && last->variables_idx == variables_idx;
 }
 
 static void on_deployed(void *ctx, Orlop__SourceResult *result) {
@@ -470,6 +488,10 @@ static void on_deployed(void *ctx, Orlop__SourceResult *result) {
     if (!*result->run->commit->id) result->run->commit->id = w->head;
     memmove(w->head, result->run->commit->id, strnlen(result->run->commit->id, ID_MAX - 1) + 1);
     w->head[ID_MAX - 1] = *w->error = '\0';
+
+    /* Once the commit is written, a later deployment of it may meet another app. */
+    result->run->approved = is_approved(w, m);
+    *w->approved = '\0';
     log_info("source.run", "app=%s commit=%s result=%s", w->app, w->head, result->run->result);
     propose_source_progress(w, result, on_run_logged);
 }
@@ -483,7 +505,7 @@ static void start_job(struct watch *w, enum phase phase) {
         .source = m,
         .full_ref = phase == DEPLOYING ? w->full_ref : NULL,
         .head = w->head,
-        .approved = w->wish.approved,
+        .approved = is_approved(w, m) ? w->head : "",
         .promotion = phase == DEPLOYING && w->is_promoted ? m->promotion : NULL,
         .is_recheck = phase == DEPLOYING && w->is_recheck,
         .done = phase == DEPLOYING ? on_deployed : on_polled,

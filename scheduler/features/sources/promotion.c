@@ -9,43 +9,15 @@
 #include "proto/model/revision.h"
 #include "proto/validate/source_settings.h"
 #include "scheduler/api/write.h"
+#include "scheduler/state/consequences/consequences.h"
 #include "scheduler/state/release/app_history.h"
+#include "scheduler/state/release/serving.h"
 #include "sources_data.h"
 #include "state/sources.h"
 
 enum { ARENA_BYTES = 4 << 20, PLANS_MAX = 4 };
 
 /* --- what an app has accepted ---------------------------------------------------------------- */
-
-/* NULL: it has accepted none. */
-static const struct spec *accepted_revision(const struct app *a) {
-    const struct spec *recent[APP_RECENT_RELEASES];
-    if (!a || a->removing) return NULL;
-    app_history_recent_releases(a, recent);
-    if (recent[1]) return recent[1];
-
-    const bool is_unproven = app_history_is_candidate(a, recent[0]) || app_history_is_rejected(a) ||
-                             app_history_has_failed(a, recent[0]);
-    return is_unproven ? NULL : recent[0];
-}
-
-/* A commit that changes nothing writes no revision, so only the source's runs name it. */
-static const Orlop__Commit *newest_commit_of(const struct app *a, const struct spec *p) {
-    const Orlop__StoredSource *m = sources_find(a->state, a->name);
-    for (size_t i = 0; p->commit && m && i < m->n_runs; i++)
-        if (m->runs[i]->revision == p->revision) return m->runs[i]->commit;
-    return p->commit;
-}
-
-/* Scaling and rollbacks write revisions without a commit. NULL: no commit defines ACCEPTED. */
-static const Orlop__Commit *commit_that_defines(const struct app *a, const struct spec *accepted) {
-    const struct spec *p;
-    for (size_t i = 0; accepted && (p = app_history_at(a, i)); i++)
-        if (p->revision <= accepted->revision && p->commit &&
-            !revisions_differ(p->app, accepted->app, NULL, 0))
-            return newest_commit_of(a, p);
-    return NULL;
-}
 
 /* The newest run with the same definition decides, because scaling writes a revision without a run. */
 static bool has_old_image(const struct app *a, const struct spec *accepted) {
@@ -92,7 +64,8 @@ static int find_release_to_promote(const struct state *s, const Orlop__SourcePro
                                    struct err *why) {
     const struct app *from = state_app(s, r->from_app);
     if (!from) return err_say(why, -ENOENT, "app %.64s is not deployed", r->from_app);
-    if (!(*ret = accepted_revision(from)))
+    const struct serving serving = serving_of(from);
+    if (!(*ret = serving.revision))
         return err_say(why, -ESTALE, "%s has no accepted release; see `orlop app history %s`",
                        from->name, from->name);
 
@@ -104,7 +77,7 @@ static int find_release_to_promote(const struct state *s, const Orlop__SourcePro
     if (r->from_revision && r->from_revision != (*ret)->revision)
         return err_say(why, -ESTALE, "%s has accepted revision %" PRIu64 " meanwhile", from->name,
                        (*ret)->revision);
-    if (!(*ret_commit = commit_that_defines(from, *ret)))
+    if (!(*ret_commit = serving.commit))
         return err_say(why, -ESTALE,
                        "no commit defines the accepted release of %s, because it was deployed or "
                        "partly changed by hand; let its source deploy it first",
@@ -124,6 +97,7 @@ static int make_promotion(struct sched *s, const Orlop__SourcePromoteRequest *r,
     const struct spec *release = NULL;
     int e = source_check_app_name(r->app, why);
     if (e == 0) e = sources_check_promotion_target(&s->state, r->app, why);
+    if (e == 0) e = consequences_check_plan(&s->state, r->app, r->plan, why);
     if (e == 0) e = find_release_to_promote(&s->state, r, &release, ret_commit, why);
     if (e < 0) return e;
 
@@ -207,11 +181,12 @@ static int start_plan(struct plan_call *k, const Orlop__SourcePromoteRequest *r,
     if (e < 0) return e;
 
     const struct app *to = state_app(&k->sched->state, r->app);
-    const Orlop__Commit *current = commit_that_defines(to, accepted_revision(to));
+    const Orlop__Commit *current = serving_of(to).commit;
+    k->plan.plan = consequences_name_plan(&k->sched->state, r->app, &k->arena);
     k->plan.from_revision = promotion.from_revision;
     k->plan.commit = arena_copy(&k->arena, &commit->base);
     k->plan.current = current ? arena_copy(&k->arena, &current->base) : NULL;
-    if (!k->plan.commit || (current && !k->plan.current))
+    if (!k->plan.commit || !k->plan.plan || (current && !k->plan.current))
         return err_say(why, -ENOMEM, "out of memory");
 
     const struct source_job_options o = {.source = sources_find(&k->sched->state, r->app),

@@ -29,6 +29,11 @@ int64_t source_deploy_delay_ms(int64_t interval_ms, unsigned failures) {
     return backoff_nth(failures - 1, MIN(interval_ms, DEPLOY_DELAY_MIN_MS), DEPLOY_DELAY_MAX_MS);
 }
 
+int64_t source_image_wait_ms(const Orlop__SourceSettings *m) {
+    enum { DEFAULT_S = 3600 };
+    return (int64_t) (m->image_wait_seconds ? m->image_wait_seconds : DEFAULT_S) * 1000;
+}
+
 int64_t source_image_delay_ms(int64_t interval_ms, unsigned failures) {
     return MIN(source_deploy_delay_ms(interval_ms, failures), IMAGE_DELAY_MAX_MS);
 }

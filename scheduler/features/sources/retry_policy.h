@@ -9,6 +9,8 @@
 
 /* The time between polls while none fails. */
 int64_t source_interval_ms(const Orlop__SourceSettings *m);
+/* How long a commit waits for CI to push its images. */
+int64_t source_image_wait_ms(const Orlop__SourceSettings *m);
 /* The time until the next poll. It is never below the interval, because servers ban clients that fail often. */
 int64_t source_poll_delay_ms(int64_t interval_ms, unsigned failures);
 /* The time until a commit is deployed again. FAILURES is at least 1. */

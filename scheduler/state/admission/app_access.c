@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <stdarg.h>
+#include <sys/param.h>
 
 #include "proto/base/buf.h"
 #include "proto/base/mem.h"
@@ -18,7 +19,7 @@
 #include "scheduler/state/release/app_history.h"
 #include "scheduler/state/rows.h"
 
-enum { ITEM_MAX = 1 << 20, REFUSED_MAX = 160, SHOWN_MAX = 90 };
+enum { ITEM_MAX = 1 << 20, SHOWN_MAX = 500, SUMMARY_MAX = 160 };
 
 struct walk {
     const struct state *state;
@@ -29,7 +30,8 @@ struct walk {
     struct map given;
     bool recording;
     int result;
-    char refused[REFUSED_MAX]; /* a list for the message */
+    struct consequences *denied;
+    struct buf summary; /* of the first items, for the error */
     unsigned unlisted;
 };
 
@@ -44,12 +46,17 @@ static const Orlop__App *last_admin_manifest(const struct app *a) {
 
 /* Lists every refusal, because approving a deployment grants all of them. */
 static void add_denied_item(struct walk *w, const char *item) {
-    const size_t len = strlen(w->refused), shown = strcspn(item, "\n");
-    char one[REFUSED_MAX];
-    snprintf(one, sizeof one, "%.*s%s%.40s", (int) (shown < SHOWN_MAX ? shown : SHOWN_MAX), item,
-             w->service ? " in " : "", w->service ? w->service->name : "");
-    if (len + strlen(one) + 2 < sizeof w->refused)
-        (void) stpcpy(stpcpy(w->refused + len, len ? "; " : ""), one);
+    const int shown = (int) MIN(strcspn(item, "\n"), (size_t) SHOWN_MAX);
+    const char *who = w->service ? w->service->name : w->manifest->name;
+    const size_t before = w->denied->n;
+    consequence_add(w->denied, CONSEQUENCE_WIDER_ACCESS, who, NULL, "%s gets %.*s", who, shown,
+                    item);
+    if (w->denied->n == before) return;
+
+    auto_free char *one = mem_printf("%.*s%s%.40s", MIN(shown, SUMMARY_MAX / 2), item,
+                                     w->service ? " in " : "", w->service ? who : "");
+    if (one && w->summary.len + strlen(one) + 2 < SUMMARY_MAX)
+        buf_printf(&w->summary, "%s%s", w->summary.len ? "; " : "", one);
     else
         w->unlisted++;
 }
@@ -113,6 +120,11 @@ static bool require_host_access(void *ctx, const char *what, const char *detail)
         (void) require_host_access(w, what, text + strlen(what) + 1);
     }
     return !w->result;
+}
+
+/* Whatever gives root on the node comes before the mounts, of which there may be many. */
+static bool require_all_but_mounts(void *ctx, const char *what, const char *detail) {
+    return str_starts(what, "a bind mount") || require_host_access(ctx, what, detail);
 }
 
 static void walk_privileges(struct walk *w, const Orlop__Service *s) {
@@ -321,6 +333,12 @@ static void record_own_volumes(struct walk *w) {
 
 static void walk_app(struct walk *w, const Orlop__App *app, const struct strv *only) {
     w->manifest = app;
+    for (size_t i = 0; i < app->n_services && !w->recording && !w->result; i++) {
+        w->service = app->services[i];
+        if (!only->n || strv_has(only, w->service->name))
+            (void) host_access_each(w->service, require_all_but_mounts, w);
+    }
+
     w->service = NULL;
     for (size_t i = 0; i < app->n_volumes && !w->result; i++) walk_volume(w, app->volumes[i]);
     for (size_t i = 0; i < app->n_networks; i++) walk_network(w, app->networks[i]);
@@ -350,8 +368,9 @@ static void record_grants(struct walk *w) {
 }
 
 int app_access_check(const struct state *s, const struct app *a, const Orlop__App *next,
-                     const struct strv *only, struct err *why) {
-    struct walk w = {.state = s, .app = a, .recording = true};
+                     const struct strv *only, struct consequences *denied, struct err *why) {
+    struct walk w = {.state = s, .app = a, .recording = true, .denied = denied};
+    buf_init(&w.summary, 2 * SUMMARY_MAX);
     const Orlop__Preview *preview = a ? state_preview(s, a->name) : NULL;
     if (preview) w.original = state_app(s, preview->original);
     if (a) record_grants(&w);
@@ -361,8 +380,12 @@ int app_access_check(const struct state *s, const struct app *a, const Orlop__Ap
     map_fini(&w.given);
     char more[32] = "";
     if (w.unlisted) snprintf(more, sizeof more, "; and %u more", w.unlisted);
-    if (w.result) return err_say(why, w.result, "out of memory");
-    return *w.refused
-               ? err_say(why, -EPERM, "only an administrator can allow: %s%s", w.refused, more)
-               : 0;
+    int r = 0;
+    if (w.result || denied->arena->exhausted)
+        r = err_say(why, -ENOMEM, "out of memory");
+    else if (denied->n)
+        r = err_say(why, -EPERM, "only an administrator can allow: %s%s", buf_str(&w.summary),
+                    more);
+    buf_fini(&w.summary);
+    return r;
 }

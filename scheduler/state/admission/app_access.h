@@ -6,12 +6,14 @@
 #define ORLOP_SCHEDULER_STATE_ADMISSION_APP_ACCESS_H
 
 #include "proto/base/str.h"
+#include "proto/model/consequence.h"
 #include "scheduler/state/state.h"
 
-/* -EPERM names the settings of NEXT that A's newest unrestricted revision lacks. ONLY, unless it is empty, lists the
+/* -EPERM: NEXT has settings that A's newest unrestricted revision lacks. DENIED gets each, the most dangerous first. ONLY, unless it is empty, lists the
  * services that NEXT replaces. A new app (A is NULL) may take free ports and host names. A preview is
  * compared with its original, and NEXT must already be rewritten for it. */
 must_use int app_access_check(const struct state *s, const struct app *a, const Orlop__App *next,
-                              const struct strv *only, struct err *why);
+                              const struct strv *only, struct consequences *denied,
+                              struct err *why);
 
 #endif

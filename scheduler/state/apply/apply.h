@@ -31,6 +31,9 @@ must_use int apply_admits_scale(const struct state *s, const Orlop__AppScaleRequ
 must_use int apply_admits_run(const struct state *s, const Orlop__AppRunRequest *r,
                               struct err *why);
 
+/* The manifest that R would give A (NULL: a new app), with the services that stay. Shallow, with lists in ARENA. -ENOMEM. */
+must_use int apply_merge_manifest(const struct app *a, const Orlop__AppApplyRequest *r,
+                                  struct arena *arena, Orlop__App *ret);
 /* The tenant that the write E is for; "": none. */
 const char *apply_tenant_of(const Orlop__Entry *e, char buf[static TENANT_NAME_MAX]);
 

@@ -157,6 +157,12 @@ static int merge(struct arena *a, const Orlop__AppApplyRequest *r, const Orlop__
     return e;
 }
 
+int apply_merge_manifest(const struct app *a, const Orlop__AppApplyRequest *r, struct arena *arena,
+                         Orlop__App *ret) {
+    const struct spec *base = a && a->release.accepted ? apply__deployment_base(a, r) : NULL;
+    return merge(arena, r, base ? base->app : NULL, ret);
+}
+
 /* --- apply ----------------------------------------------------------------------------------- */
 
 static int answer_apply(struct state *s, struct app *a, const Orlop__AppApplyRequest *r,
@@ -169,6 +175,7 @@ static int answer_apply(struct state *s, struct app *a, const Orlop__AppApplyReq
     else
         apply__restore_repeated_migrations(a, r);
     credentials_replace_with_merged(&a->logins, logins);
+    if (changed && r->skip_migrations && apply__skip_migrations(a) < 0) return -ENOMEM;
     apply__update_quota_usage(a);
     if (r->create && apply__create_without_start(s, a, r) < 0) return -ENOMEM;
     if (r->has_timeout && apply__stop_timeout(s, a, r) < 0) return -ENOMEM;

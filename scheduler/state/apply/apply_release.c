@@ -93,6 +93,11 @@ static int deploy_service(const struct install *how, const struct service_change
     const struct spec *requested = a->release.newest;
     const struct spec_service *def = c->def ? spec_find(requested, svc->name) : NULL;
     const enum trial *trials = how->ctx;
+
+    if (svc->is_skipped && partial_selects(how->request, svc->name)) {
+        svc->is_skipped = false;
+        apply__clear_stopped(svc);
+    }
     svc->trial = trials && def ? trials[def - requested->services] : TRIAL_NONE;
 
     if (c->fresh || c->edited)
@@ -107,6 +112,31 @@ static int deploy_service(const struct install *how, const struct service_change
     }
     if (svc->trial == TRIAL_UPDATE) return begin_update(c);
     return replace_without_update(c, partial_selects(how->request, svc->name));
+}
+
+static bool has_completed_or_runs(const struct service *svc, const struct spec_service *def) {
+    const struct task *t = state_newest(svc, 1);
+    return t && rule_current(t) && spec_is_alike(t->def, def) &&
+           (t->status.state == ORLOP__TASK_STATE__COMPLETE || rule_lives(t));
+}
+
+/* The manifest keeps the accepted migrations, but one would start if a candidate had replaced its container. */
+int apply__skip_migrations(const struct app *a) {
+    for (size_t i = 0; i < a->spec->app->n_services; i++) {
+        const struct spec_service *def = &a->spec->services[i];
+        struct service *svc = map_get(&a->services, def->def->name);
+        if (!def->once || def->def->schedule || has_completed_or_runs(svc, def)) continue;
+
+        for (uint32_t slot = 1; slot <= rule_replicas(svc); slot++)
+            svc->n_resting += slots_add(&svc->resting, slot);
+        state__record_completed_hash(svc, def->hash);
+        svc->trial = TRIAL_NONE;
+        svc->is_skipped = true;
+        state__bump(&svc->mod, &svc->mod_before, a->state->applied_idx);
+        state__touch_service(a->state, svc);
+        if (apply__create_missing_containers(svc) < 0) return -ENOMEM;
+    }
+    return 0;
 }
 
 void apply__restore_repeated_migrations(const struct app *a, const Orlop__AppApplyRequest *r) {

@@ -14,6 +14,8 @@ bool apply__is_deployed(const struct app *a, const struct spec *p, const Orlop__
 /* Makes the validated revision P the candidate of A, or its accepted release. */
 must_use int apply__deploy(struct app *a, struct spec *p, const Orlop__AppApplyRequest *r);
 void apply__restore_repeated_migrations(const struct app *a, const Orlop__AppApplyRequest *r);
+/* For a rollback: leaves the one-shot services stopped that would run, and counts them as completed. -ENOMEM. */
+must_use int apply__skip_migrations(const struct app *a);
 /* Records P, which the caller installs, as a revision that is accepted at once. A has no candidate. */
 must_use int apply__record_edit(struct app *a, struct spec *p);
 /* A is being removed. */

@@ -238,31 +238,3 @@ const struct app *volname_find_app_in_old_specs(const struct index *older, const
         if (spec_declares_volume(t->spec, volume, hash)) return t->service->app;
     return NULL;
 }
-
-/* The named volume that DEF of revision P mounts at TARGET, for replica SLOT; or NULL. */
-static const char *volume_at(const struct spec *p, const Orlop__Service *def, const char *target,
-                             uint32_t slot, char buf[static TEMPLATE_VOLUME_MAX]) {
-    for (size_t i = 0; i < def->n_mounts; i++) {
-        const Orlop__Volume *v = volname_mounted(p, def->mounts[i]);
-        if (v && str_eq(def->mounts[i]->target, target)) return volname_of(v, def, slot, buf);
-    }
-    return NULL;
-}
-
-bool volname_describe_switch(const struct spec *previous, const struct spec *next,
-                             const char *service, char ret[static VOLNAME_SWITCH_MAX]) {
-    char old_name[TEMPLATE_VOLUME_MAX], new_name[TEMPLATE_VOLUME_MAX];
-    const struct spec_service *was = spec_find(previous, service), *is = spec_find(next, service);
-    for (size_t i = 0; was && is && i < is->def->n_mounts; i++) {
-        const char *target = is->def->mounts[i]->target;
-        const char *from = volume_at(previous, was->def, target, 1, old_name);
-        const char *to = volume_at(next, is->def, target, 1, new_name);
-        if (!from || !to || str_eq(from, to)) continue;
-
-        snprintf(ret, VOLNAME_SWITCH_MAX,
-                 "%.64s now mounts volume %.100s at %.100s; its data stays in volume %.100s",
-                 service, tenant_bare(to), target, tenant_bare(from));
-        return true;
-    }
-    return false;
-}

@@ -37,10 +37,4 @@ const struct app *volname_find_app_in_old_specs(const struct index *older, const
 /* T mounts the volume NAME. */
 bool volname_is_mounted_by_task(const struct task *t, const char *name);
 
-enum { VOLNAME_SWITCH_MAX = 440 };
-/* Whether SERVICE gets another volume at one of its targets. Renaming a volume in the Compose file does not rename its data,
- * so RET warns of that. */
-bool volname_describe_switch(const struct spec *previous, const struct spec *next,
-                             const char *service, char ret[static VOLNAME_SWITCH_MAX]);
-
 #endif

@@ -193,18 +193,18 @@ static struct spec *find_earlier_release(const struct app *a, size_t index,
     return NULL;
 }
 
-static struct spec *find_served_revision(const struct app *a) {
+struct spec *app_history_before_rollout(const struct app *a) {
     return legacy_applies(a) ? legacy_served_revision(a) : revision_before_rollout(a);
 }
 
 struct spec *app_history_rollback_target(const struct app *a) {
-    struct spec *served = find_served_revision(a);
+    struct spec *served = app_history_before_rollout(a);
     return served ? served : find_earlier_release(a, 0, a->spec);
 }
 
 void app_history_recent_releases(const struct app *a,
                                  const struct spec *ret[static APP_RECENT_RELEASES]) {
-    const struct spec *served = find_served_revision(a);
+    const struct spec *served = app_history_before_rollout(a);
     size_t index = 0;
     while (served && index < a->n_history && revision_at(a, index)->revision > served->revision)
         index++;

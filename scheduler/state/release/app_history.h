@@ -54,6 +54,8 @@ bool app_history_accepted_was_rollback(const struct app *a);
 bool app_history_is_candidate(const struct app *a, const struct spec *p);
 /* Whether A's newest revision was rejected. */
 bool app_history_is_rejected(const struct app *a);
+/* The revision that was accepted before a rollout that is in progress or has failed; NULL: there is none. */
+struct spec *app_history_before_rollout(const struct app *a);
 
 /* The last revision that was accepted as a whole, and that differs from the newest. NULL: none is retained. */
 struct spec *app_history_rollback_target(const struct app *a);

@@ -7,6 +7,7 @@
 #include "candidate.h"
 #include "draft.h"
 #include "legacy.h"
+#include "proto/base/image_name.h"
 #include "proto/base/str.h"
 #include "scheduler/state/data/bind_mounts.h"
 #include "scheduler/state/data/data_inventory.h"
@@ -73,8 +74,9 @@ bool release_is_pending_for(const struct service *svc) {
 }
 
 bool release_has_stopped_migration(const struct service *svc) {
-    return svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLED_BACK && svc->n_resting &&
-           rule_is_oneshot(svc);
+    const bool is_held_back =
+        svc->is_skipped || svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLED_BACK;
+    return is_held_back && svc->n_resting && rule_is_oneshot(svc);
 }
 
 bool release_has_pending_admin_removal(const struct app *a) {
@@ -103,9 +105,19 @@ bool release_is_stateful(const struct service *svc, const Orlop__Service *def) {
             m->kind == ORLOP__MOUNT__KIND__VOLUME && (*m->source || *m->of_service);
         if (!m->read_only && (is_volume || binds_is_host_path(def, m))) return true;
     }
-    list_each (it, &svc->tasks)
-        if (data_in_task(list_entry(it, struct task, service_link))) return true;
+    return release_has_data_in_containers(svc);
+}
+
+bool release_has_data_in_containers(const struct service *svc) {
+    list_each_entry (const struct task, t, &svc->tasks, service_link)
+        if (data_in_task(t)) return true;
     return false;
+}
+
+/* A revision of release 0.6 has no origin, but only a build has the default name. */
+bool release_is_own_code(const Orlop__App *app, const Orlop__Service *def) {
+    return (def->origin && def->origin->built) ||
+           image_name_is_default(def->image, app->name, def->name);
 }
 
 bool release_migration_rerun_failed(const struct task *t) {

@@ -21,7 +21,7 @@ bool release_is_pending_for(const struct service *svc);
 static inline bool release_keeps_for_logs(const struct service *svc) {
     return svc->removed && svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLED_BACK;
 }
-/* Whether a rejection has left SVC stopped, so that the accepted migration does not run again. */
+/* Whether a rejection or a rollback has left SVC stopped, so that the accepted migration does not run again. */
 bool release_has_stopped_migration(const struct service *svc);
 /* Whether an administrator's deployment removes a service of A when it is accepted. */
 bool release_has_pending_admin_removal(const struct app *a);
@@ -30,6 +30,9 @@ must_use int release_check_no_candidate(const struct app *a, struct err *why);
 
 /* Whether SVC has data if it runs DEF: it writes to a volume or host path, or has data in its containers. */
 bool release_is_stateful(const struct service *svc, const Orlop__Service *def);
+bool release_has_data_in_containers(const struct service *svc);
+/* Whether DEF, a service of APP, runs an image that its Compose file builds. Any other is ready-made software. */
+bool release_is_own_code(const Orlop__App *app, const Orlop__Service *def);
 /* Whether T is a migration that a rollback has repeated without success. It counts as completed. */
 bool release_migration_rerun_failed(const struct task *t);
 

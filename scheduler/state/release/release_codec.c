@@ -74,6 +74,7 @@ void release_encode_service(const struct service *svc, Orlop__SnapshotService *o
     out->trial = svc->trial;
     out->proven = svc->has_worked;
     out->repeated = svc->repeats_migration;
+    out->skipped = svc->is_skipped;
     legacy_encode_service(svc, out);
 }
 
@@ -87,5 +88,6 @@ int release_decode_service(struct service *svc, const Orlop__SnapshotService *m,
     svc->trial = m->trial;
     svc->has_worked = m->proven;
     svc->repeats_migration = m->repeated;
+    svc->is_skipped = m->skipped;
     return legacy_decode_service(svc, m, err);
 }

@@ -48,8 +48,8 @@ static Orlop__UpdateConfig__Action failure_action(const struct service *svc) {
 
 /* --- start first ----------------------------------------------------------------------------- */
 
-/* MOVES: to another node, which has ports of its own. */
-static const char *keeps_to_itself(const struct spec_service *s, bool moves) {
+/* MOVES: to another node, which has ports of its own. SHARES_DATA: the Compose file allows two writers. */
+static const char *keeps_to_itself(const struct spec_service *s, bool moves, bool shares_data) {
     const Orlop__Service *def = s->def;
     const char *joined[SHARED_NS_MAX];
     if (!moves && s->sharers) return "the namespaces that others share";
@@ -57,6 +57,7 @@ static const char *keeps_to_itself(const struct spec_service *s, bool moves) {
     for (size_t i = 0; i < def->n_mounts; i++) {
         const Orlop__Mount *m = def->mounts[i];
         if (!moves && *m->of_service && !m->read_only) return m->of_service;
+        if (shares_data) continue;
         if (m->kind == ORLOP__MOUNT__KIND__VOLUME && *m->source && !m->read_only) return m->source;
         if (m->kind == ORLOP__MOUNT__KIND__BIND && !m->read_only) return m->source;
     }
@@ -90,8 +91,10 @@ bool update_can_overlap(const struct task *old, struct err *why) {
         err_say(why, -EBUSY, "the new container reuses the anonymous volumes of the old one");
         return false;
     }
-    const char *before = wanted ? keeps_to_itself(old->def, moves) : NULL;
-    const char *after = before ? keeps_to_itself(wanted, moves) : NULL;
+    const bool shares_data = !moves && update_config(old->service)->start_first &&
+                             state_version_at_least(old->service, RULES_SHARED_START_FIRST);
+    const char *before = wanted ? keeps_to_itself(old->def, moves, shares_data) : NULL;
+    const char *after = before ? keeps_to_itself(wanted, moves, shares_data) : NULL;
     if (!after) return true;
     if (str_eq(before, after))
         err_say(why, -EBUSY, "the old and new containers both need %s%s",
@@ -108,7 +111,7 @@ bool update_starts_first(const struct task *old) {
 bool update_is_stateless(const struct service *svc) {
     list_each (it, &svc->tasks)
         if (list_entry(it, struct task, service_link)->status.anonymous) return false;
-    return !keeps_to_itself(update_target(svc), false);
+    return !keeps_to_itself(update_target(svc), false, false);
 }
 
 bool update_is_last_good(const struct task *t) {

@@ -1,68 +1,49 @@
 // SPDX-License-Identifier: Apache-2.0
-/* There are three kinds of rollback:
+/* There are three modes of rollback, each for the whole app or for named services:
  *
- *   whole app   the target, but each service keeps its data
- *   services    the running manifest, with those services as the target has them
- *   code only   the current release, with the target's code in all services but databases */
+ *   file   the target, with the current values of variables and secrets (values.h) and route restrictions
+ *   code   the current release, with the target's code
+ *   all    the target
+ *
+ * Only a named service moves to other data. In the first two modes, only a named one goes back if it is a one-shot service,
+ * or if it is ready-made software with data. */
 #include "compose.h"
 
 #include <errno.h>
 #include <inttypes.h>
 
-#include "proto/base/image_name.h"
+#include "proto/model/data_mount.h"
 #include "proto/model/revision.h"
-#include "proto/model/rollback_effects.h"
+#include "restrictions.h"
 #include "scheduler/state/release/release.h"
 #include "scheduler/state/rules.h"
 #include "service_parts.h"
+#include "values.h"
 
 struct composer {
     const struct rollback_input *in;
     struct draft draft;
     struct arena *arena;
-    Orlop__AppRollbackPlan *plan;
+    struct consequences *notes;
 };
+
+#define add_note(c, service, ...)                                                                  \
+    consequence_add((c)->notes, CONSEQUENCE_NOTICE, service, NULL, __VA_ARGS__)
 
 static bool is_stateful(const struct app *a, const Orlop__Service *def) {
     const struct service *svc = map_get(&a->services, def->name);
     return svc && release_is_stateful(svc, def);
 }
 
-static bool has_dependents(const struct spec_service *service) {
-    for (size_t i = 0; i < service->app->n_services; i++) {
-        const Orlop__Service *other = service->app->services[i];
-        for (size_t k = 0; k < other->n_depends_on; k++)
-            if (str_eq(other->depends_on[k]->service, service->def->name)) return true;
-    }
-    return false;
+static bool is_one_shot(const struct spec_service *service) {
+    return service->once && !service->def->schedule;
 }
 
-/* Whether DEF depends on a long-running service, directly or through migrations. A database may have dependencies too,
- * but those are usually steps that prepare its files. Without memory the result is "no", which is the safe one. */
-static bool depends_on_server(const struct spec *p, const Orlop__Service *def) {
-    auto_strv struct strv reached = {0};
-    for (size_t next = 0; def;) {
-        for (size_t i = 0; i < def->n_depends_on; i++) {
-            const struct spec_service *d = spec_find(p, def->depends_on[i]->service);
-            if (!d || strv_has(&reached, d->def->name)) continue;
-            if (!d->once) return true;
-            if (strv_add(&reached, d->def->name) < 0) return false;
-        }
-        def = next < reached.n ? spec_find(p, reached.v[next++])->def : NULL;
-    }
-    return false;
-}
-
-/* A manifest does not say which services are databases. A stateful one counts as such unless it looks like the app's own
- * code: a wrong "yes" costs the user a second command, but a wrong "no" starts old software on new data. */
-static bool is_database(const struct app *a, const struct spec *p, const char *name) {
-    const struct spec_service *service = spec_find(p, name);
+/* Its older version may not understand what it has stored. The app's own code must, because it keeps serving during an update. */
+static bool is_ready_made_with_data(const struct app *a, const struct spec_service *service) {
     const Orlop__Service *def = service->def;
-    if (service->once || def->schedule || def->n_routes || !is_stateful(a, def)) return false;
-
-    const bool is_built = image_name_is_default(def->image, service->app->name, def->name);
-    const bool is_client = depends_on_server(p, def) && (is_built || !has_dependents(service));
-    return !is_client;
+    return !service->once && !def->schedule && is_stateful(a, def) &&
+           !release_is_own_code(service->app, def);
 }
 
 static bool is_serving(const struct app *a, const struct spec_service *def) {
@@ -80,9 +61,8 @@ static const struct spec *current_spec(const struct composer *c, const char *ser
     const struct spec_service *running = spec_find(a->spec, service);
     if (!running) return c->in->accepted;
 
-    const bool has_new_data =
-        is_database(a, a->spec, service) ||
-        rollback_find_moved_mount(a->spec->app, c->in->accepted->app, service, c->arena);
+    const bool has_new_data = is_ready_made_with_data(a, running) ||
+                              data_mount_find_moved(a->spec->app, c->in->accepted->app, service);
     return has_new_data && is_serving(a, running) ? a->spec : c->in->accepted;
 }
 
@@ -94,40 +74,108 @@ static Orlop__Service *keep_service(struct composer *c, const struct spec *curre
     return def;
 }
 
+/* Why NOW, the current definition of a service, must not return to OLD; or NULL. */
+static const char *reason_to_keep(const struct composer *c, const struct spec_service *now,
+                                  const struct spec_service *old) {
+    if (c->in->named.n) return NULL;
+    if (is_one_shot(now))
+        return "a rollback runs no migration; to run the earlier one, name the service";
+    if (!is_ready_made_with_data(c->in->app, now)) return NULL;
+    if (data_mount_find_moved(now->app, old->app, now->def->name))
+        return "it has moved to other volumes; to move it back, name the service";
+    if (str_eq(now->def->image_digest, old->def->image_digest)) return NULL;
+    return "its earlier image may not understand its data; to include it, name the service";
+}
+
 /* --- the whole app --------------------------------------------------------------------------- */
 
-static void keep_data(struct composer *c, const char *service) {
+static void keep_data(struct composer *c, Orlop__Service *def) {
+    const char *service = def->name;
     const struct spec *current = current_spec(c, service), *target = c->in->target;
-    const char *path = rollback_find_moved_mount(current->app, target->app, service, c->arena);
-    Orlop__Service *def = map_get(&c->draft.services, service);
-    if (!path || !def) return;
+    const char *path = data_mount_find_moved(current->app, target->app, service);
+    if (!path) return;
 
     /* A database's new volume usually has a format that its old version cannot read. */
-    const bool stays = is_database(c->in->app, current, service);
+    const bool stays = is_ready_made_with_data(c->in->app, spec_find(current, service));
     if (stays)
         keep_service(c, current, service);
     else
         service_parts_use_data(&c->draft, def, current);
-    rollback_warn(c->plan, c->arena,
-                  "%s %s, because revision %" PRIu64
-                  " does not mount its data at %s; to move it anyway, name the service",
-                  service, stays ? "is not rolled back" : "keeps its volumes", target->revision,
-                  path);
+    add_note(c, service,
+             "%s %s, because revision %" PRIu64
+             " does not mount its data at %s; to move it anyway, name the service",
+             service, stays ? "is not rolled back" : "keeps its volumes", target->revision, path);
+}
+
+/* OLD is a service of the target, and is in the draft. */
+static void roll_back_file(struct composer *c, const struct spec_service *old) {
+    const char *service = old->def->name;
+    const struct spec *current = current_spec(c, service);
+    const struct spec_service *now = spec_find(current, service);
+    Orlop__Service *def = map_get(&c->draft.services, service);
+    if (!def) return;
+
+    if (!now && is_one_shot(old) && !c->in->named.n) {
+        map_del(&c->draft.services, service);
+        add_note(c, service, "%s does not return, because a rollback runs no migration", service);
+        return;
+    }
+    values_keep(&c->draft, def, current);
+    restrictions_keep(&c->draft, def, current);
+
+    const char *reason = now ? reason_to_keep(c, now, old) : NULL;
+    if (reason && (!is_one_shot(now) || service_parts_code_differs(now, old)))
+        add_note(c, service, "%s is not rolled back, because %s", service, reason);
+    if (reason)
+        keep_service(c, current, service);
+    else if (!c->in->named.n)
+        keep_data(c, def);
+}
+
+/* Whether the target would use the data, port or name of DEF, which it does not have. Then the service was renamed. */
+static bool has_predecessor(const struct composer *c, const struct spec *current,
+                            const Orlop__Service *def) {
+    const struct spec *target = c->in->target;
+    for (size_t i = 0; i < target->app->n_services; i++) {
+        const Orlop__Service *old = target->app->services[i];
+        if (draft_services_collide(old, def) || draft_services_share_route(old, def) ||
+            draft_takes_over_writable_mount(current, def, target, old->name))
+            return true;
+    }
+    return false;
+}
+
+static void roll_back_added_service(struct composer *c, const char *service) {
+    const struct spec *current = current_spec(c, service);
+    const struct spec_service *now = spec_find(current, service);
+    if (!now || !is_stateful(c->in->app, now->def)) return;
+
+    const bool stays = c->in->mode == ROLLBACK_FILE && is_ready_made_with_data(c->in->app, now) &&
+                       !has_predecessor(c, current, now->def);
+    if (stays) {
+        keep_service(c, current, service);
+        add_note(c, service, "%s was added later, but stays because it has data", service);
+    } else {
+        add_note(c, service, "the rollback removes %s, which has data", service);
+    }
 }
 
 static void compose_app(struct composer *c) {
     const struct spec *target = c->in->target;
     draft_init(&c->draft, target->app, c->arena);
-    for (size_t i = 0; i < target->app->n_services; i++)
-        keep_data(c, target->app->services[i]->name);
-    draft_use_networks(&c->draft, target);
+    for (size_t i = 0; i < target->app->n_services; i++) {
+        Orlop__Service *def = map_get(&c->draft.services, target->app->services[i]->name);
+        if (c->in->mode == ROLLBACK_FILE)
+            roll_back_file(c, &target->services[i]);
+        else if (def)
+            keep_data(c, def);
+    }
 
     const Orlop__App *running = c->in->app->spec->app;
-    for (size_t i = 0; i < running->n_services; i++) {
-        const Orlop__Service *def = running->services[i];
-        if (!spec_find(target, def->name) && is_stateful(c->in->app, def))
-            rollback_warn(c->plan, c->arena, "the rollback removes %s, which has data", def->name);
-    }
+    for (size_t i = 0; i < running->n_services; i++)
+        if (!spec_find(target, running->services[i]->name))
+            roll_back_added_service(c, running->services[i]->name);
+    draft_use_networks(&c->draft, target);
 }
 
 /* --- named services -------------------------------------------------------------------------- */
@@ -168,6 +216,9 @@ static void compose_services(struct composer *c) {
         has_others = true;
     }
     if (has_others) keep_other_resources(c, running->app);
+
+    for (size_t i = 0; c->in->mode == ROLLBACK_FILE && i < c->in->named.n; i++)
+        roll_back_file(c, spec_find(c->in->target, c->in->named.v[i]));
 }
 
 /* --- code only ------------------------------------------------------------------------------- */
@@ -182,41 +233,39 @@ static bool uses_other_ports(const Orlop__Service *now, const Orlop__Service *ol
     return false;
 }
 
-/* Why the code of SERVICE must stay as it is in CURRENT, or NULL. */
-static const char *reason_to_keep_code(const struct composer *c, const struct spec *current,
-                                       const char *service) {
-    const struct spec *target = c->in->target;
-    if (!spec_find(target, service)) return "it was added later";
-    if (!is_database(c->in->app, current, service)) return NULL;
-    if (rollback_find_moved_mount(current->app, target->app, service, c->arena))
+/* Why NOW must keep its code, or NULL. The code alone never moves a database back to its earlier volume. */
+static const char *reason_to_keep_code(const struct composer *c, const struct spec_service *now,
+                                       const struct spec_service *old) {
+    if (!old) return "it was added later";
+    const bool has_moved = data_mount_find_moved(now->app, old->app, now->def->name);
+    if (has_moved && is_ready_made_with_data(c->in->app, now))
         return "it has moved to other volumes";
-    return c->in->named.n ? NULL : "it may be a database; to include it, name the service";
+    return reason_to_keep(c, now, old);
 }
 
 static void roll_back_code(struct composer *c, const char *service) {
     const struct spec *current = current_spec(c, service), *target = c->in->target;
     const struct spec_service *now = spec_find(current, service), *old = spec_find(target, service);
     if (!now) {
-        rollback_warn(c->plan, c->arena, "%s was removed, and only a full rollback adds it again",
-                      service);
+        add_note(c, service, "%s was removed, and --code-only does not add it again", service);
         return;
     }
 
     Orlop__Service *def = keep_service(c, current, service);
     if (!def || (old && spec_is_alike(now, old))) return;
 
-    const char *reason = reason_to_keep_code(c, current, service);
+    const char *reason = reason_to_keep_code(c, now, old);
     if (reason) {
         if (!old || service_parts_code_differs(now, old))
-            rollback_warn(c->plan, c->arena, "%s is not rolled back, because %s", service, reason);
+            add_note(c, service, "%s is not rolled back, because %s", service, reason);
         return;
     }
 
     service_parts_use_code(&c->draft, def, target);
     if (old && uses_other_ports(def, old->def))
-        rollback_warn(c->plan, c->arena,
-                      "%s keeps its container ports, although revision %" PRIu64 " used others",
-                      service, target->revision);
+        add_note(c, service,
+                 "%s keeps its container ports, although revision %" PRIu64 " used others", service,
+                 target->revision);
 }
 
 static void compose_code_of_app(struct composer *c) {
@@ -239,10 +288,10 @@ static void compose_code_of_services(struct composer *c) {
 /* --- the result ------------------------------------------------------------------------------ */
 
 int rollback_compose(const struct rollback_input *in, struct arena *arena, struct rollback *ret) {
-    struct composer c = {.in = in, .arena = arena, .plan = &ret->plan};
-    if (in->code_only && in->named.n)
+    struct composer c = {.in = in, .arena = arena, .notes = &ret->notes};
+    if (in->mode == ROLLBACK_CODE && in->named.n)
         compose_code_of_services(&c);
-    else if (in->code_only)
+    else if (in->mode == ROLLBACK_CODE)
         compose_code_of_app(&c);
     else if (in->named.n)
         compose_services(&c);

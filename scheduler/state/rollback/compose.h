@@ -10,10 +10,10 @@ struct rollback_input {
     const struct app *app;
     const struct spec *accepted, *target;
     struct strv named; /* services of the target; empty: the whole app */
-    bool code_only;
+    enum rollback_mode { ROLLBACK_FILE, ROLLBACK_CODE, ROLLBACK_ALL } mode;
 };
 
-/* Sets RET's manifest, and warns about the services that do not go back. -ENOMEM. */
+/* Sets RET's manifest, and notes the services that do not go back. -ENOMEM. */
 must_use int rollback_compose(const struct rollback_input *in, struct arena *arena,
                               struct rollback *ret);
 

@@ -6,8 +6,10 @@
 #include <stdio.h>
 
 #include "compose.h"
+#include "proto/base/mem.h"
+#include "proto/model/data_mount.h"
 #include "proto/model/revision.h"
-#include "proto/model/rollback_effects.h"
+#include "proto/model/upgrade.h"
 #include "scheduler/state/release/app_history.h"
 #include "scheduler/state/release/legacy.h"
 #include "scheduler/state/release/release.h"
@@ -41,9 +43,9 @@ static bool would_fail_again(const struct rollback_input *in, const struct spec 
 
 /* The definition of a service has only the keys of its volumes, so it does not show that one was renamed. */
 static bool moves_named_service(const struct rollback_input *in, const struct spec *from,
-                                const struct spec *to, struct arena *arena) {
+                                const struct spec *to) {
     for (size_t i = 0; i < in->named.n; i++)
-        if (rollback_find_moved_mount(from->app, to->app, in->named.v[i], arena)) return true;
+        if (data_mount_find_moved(from->app, to->app, in->named.v[i])) return true;
     return false;
 }
 
@@ -54,7 +56,7 @@ static const struct spec *find_release_before(const struct rollback_input *in,
     for (size_t i = 1; (p = app_history_at(in->app, i)); i++) {
         if (p->revision >= from->revision || app_history_rollback_skips(in->app, p)) continue;
         const bool differs =
-            selection_differs(in, from->app, p->app) || moves_named_service(in, from, p, arena);
+            selection_differs(in, from->app, p->app) || moves_named_service(in, from, p);
         if (differs && !would_fail_again(in, p, arena)) return p;
     }
     return NULL;
@@ -107,15 +109,16 @@ static int fail_without_target(const struct rollback_input *in, uint64_t to, str
 
 /* --- the manifest ---------------------------------------------------------------------------- */
 
-static void warn_about_failed_target(const struct rollback_input *in, struct arena *arena,
-                                     Orlop__AppRollbackPlan *plan) {
+static void note_failed_target(const struct rollback_input *in, struct arena *arena,
+                               struct rollback *ret) {
     size_t n;
     const char **failed = app_history_list_failed_services(in->app, in->target, true, arena, &n);
     for (size_t i = 0; i < n; i++) {
         if (!is_selected(in, failed[i])) continue;
         const bool superseded = spec_find(in->target, failed[i])->superseded;
-        rollback_warn(plan, arena, "service %s %s in revision %" PRIu64, failed[i],
-                      superseded ? "was never accepted" : "failed", plan->to);
+        consequence_add(&ret->notes, CONSEQUENCE_NOTICE, failed[i], NULL,
+                        "service %s %s in revision %" PRIu64, failed[i],
+                        superseded ? "was never accepted" : "failed", ret->plan.to);
     }
 }
 
@@ -128,7 +131,7 @@ static int compose_target(const struct rollback_input *in, uint64_t to, struct a
             return err_say(why, -ENOENT, "revision %" PRIu64 " has no service %.64s",
                            in->target->revision, in->named.v[i]);
 
-    orlop__app_rollback_plan__init(&ret->plan);
+    *ret = (struct rollback){.plan = ORLOP__APP_ROLLBACK_PLAN__INIT, .notes.arena = arena};
     ret->plan.revision = app_history_at(in->app, 0)->revision;
     ret->plan.to = in->target->revision;
     return rollback_compose(in, arena, ret);
@@ -155,7 +158,13 @@ static bool changes_services(const struct rollback_input *in, const Orlop__App *
 
 /* Whether the target differs from the app only in parts that this rollback keeps. */
 static bool keeps_everything(const struct rollback_input *in, const Orlop__App *manifest) {
-    return selection_differs(in, in->target->app, manifest) && !changes_services(in, manifest);
+    bool keeps = selection_differs(in, in->target->app, manifest);
+    for (size_t i = 0; !keeps && i < manifest->n_services; i++) {
+        const struct spec_service *old = spec_find(in->target, manifest->services[i]->name);
+        keeps = old && in->mode == ROLLBACK_FILE && is_selected(in, old->def->name) &&
+                old->def->replicas != manifest->services[i]->replicas;
+    }
+    return keeps && !changes_services(in, manifest);
 }
 
 /* Whether the newest revision, apart from scaling, is a rollback. */
@@ -180,28 +189,33 @@ static uint64_t find_other_code(struct rollback_input in, struct arena *arena) {
 }
 
 /* It does not go further back by itself, because a variable may be the cause, and the code before may be months old. */
-static int fail_without_change(const struct rollback_input *in, const Orlop__AppRollbackPlan *plan,
+static int fail_without_change(const struct rollback_input *in, const struct rollback *result,
                                struct arena *arena, struct err *why) {
     char older[80] = "";
-    if (plan->n_warnings)
-        return err_say(why, -ENOENT, "nothing to roll back: %s", plan->warnings[0]);
+    if (result->notes.n)
+        return err_say(why, -ENOENT, "nothing to roll back: %s", result->notes.v[0]->text);
 
     const uint64_t revision = find_other_code(*in, arena);
     if (revision)
         snprintf(older, sizeof older, "; add --to %" PRIu64 " for the code before that", revision);
+    if (in->mode == ROLLBACK_CODE)
+        return err_say(why, -ENOENT,
+                       "revision %" PRIu64
+                       " has the same code%s. Without --code-only, its settings would return",
+                       result->plan.to, older);
     return err_say(why, -ENOENT,
-                   "revision %" PRIu64 " has the same code%s. Without --code-only, its variables, "
-                   "secrets and settings would return",
-                   plan->to, older);
+                   "revision %" PRIu64 " differs only in variables, secrets, replica counts or "
+                   "route restrictions, which stay unless you add --all%s",
+                   result->plan.to, older);
 }
 
 /* Services can share a volume whose name has changed, and the manifest has only one definition of it. */
 static int check_others_keep_data(const struct rollback_input *in, const Orlop__App *manifest,
-                                  struct arena *arena, struct err *why) {
+                                  struct err *why) {
     for (size_t i = 0; i < manifest->n_services; i++) {
         const char *name = manifest->services[i]->name;
         if (is_selected(in, name)) continue;
-        const char *path = rollback_find_moved_mount(in->app->spec->app, manifest, name, arena);
+        const char *path = data_mount_find_moved(in->app->spec->app, manifest, name);
         if (path)
             return err_say(why, -EINVAL,
                            "the rollback would also move %s to another volume at %.100s; name "
@@ -211,8 +225,93 @@ static int check_others_keep_data(const struct rollback_input *in, const Orlop__
     return 0;
 }
 
+/* --- the plan -------------------------------------------------------------------------------- */
+
+static void list_image(const Orlop__Service *def, struct arena *arena,
+                       Orlop__AppRollbackPlan *plan) {
+    for (size_t i = 0; i < plan->n_images; i++)
+        if (str_eq(plan->images[i]->digest, def->image_digest)) return;
+
+    Orlop__RevisionImage *image = pb_new(arena, revision_image);
+    if (!image) return;
+    image->service = def->name;
+    image->image = def->image;
+    image->digest = def->image_digest;
+    image->never_pull = def->never_pull;
+    plan->images[plan->n_images++] = image;
+}
+
+/* Lists the services to wait for, and the earlier images that they need. */
+static void list_services(const struct rollback_input *in, struct arena *arena,
+                          struct rollback *ret) {
+    const Orlop__App *before = in->app->spec->app, *after = ret->manifest;
+    Orlop__AppRollbackPlan *plan = &ret->plan;
+    plan->services = arena_alloc(arena, (after->n_services + 1) * sizeof *plan->services);
+    plan->images = arena_alloc(arena, (after->n_services + 1) * sizeof(void *));
+
+    for (size_t i = 0; plan->services && plan->images && i < after->n_services; i++) {
+        const Orlop__Service *def = after->services[i];
+        const struct spec_service *now = spec_find(in->app->spec, def->name);
+        const bool selected = is_selected(in, def->name);
+        const bool shares = !selected && now &&
+                            revisions_mounted_values_changed(before, after, &in->named, now->def);
+        if (selected || shares) plan->services[plan->n_services++] = def->name;
+        if (shares)
+            consequence_add(
+                &ret->notes, CONSEQUENCE_NOTICE, def->name, NULL,
+                "%s is replaced too, because it shares a secret or config that goes back",
+                def->name);
+
+        /* A tenant cannot look up the nodes' images by digest. */
+        const bool is_other_image = !now || !str_eq(now->def->image_digest, def->image_digest);
+        if (selected && is_other_image && *def->image_digest && !*after->tenant)
+            list_image(def, arena, plan);
+    }
+}
+
+/* NULL: no rollback is rolling out. `scale` meanwhile writes revisions that only repeat it. */
+static const struct spec *rollback_under_way(const struct app *a) {
+    const struct candidate *c = a->release.candidate;
+    const struct spec *p;
+    for (size_t i = 0; c && !c->failed && (p = app_history_at(a, i)); i++) {
+        if (p->revision <= a->release.accepted->revision ||
+            revisions_differ(c->manifest->app, p->app, NULL, 0))
+            break;
+        if (p->cause == SPEC_ROLLBACK) return p;
+    }
+    return NULL;
+}
+
+/* Its default target would be the accepted release, which is the one that the first rollback is replacing. */
+static bool repeats_rollback(const struct rollback_input *in, const struct spec *first,
+                             uint64_t to) {
+    const bool is_same_target = !to || to == first->rollback_to || to == first->revision;
+    return is_same_target && (!in->named.n || selection_differs(in, first->app, in->accepted->app));
+}
+
+static int join_rollback(const struct rollback_input *in, const struct spec *first,
+                         struct arena *arena, struct rollback *ret) {
+    const struct spec *newest = app_history_at(in->app, 0);
+    *ret = (struct rollback){
+        .plan = ORLOP__APP_ROLLBACK_PLAN__INIT, .notes.arena = arena, .is_under_way = true};
+    ret->plan.revision = newest->revision;
+    ret->plan.to = first->rollback_to ? first->rollback_to : first->revision;
+    ret->manifest = arena_copy(arena, &newest->app->base);
+    if (!ret->manifest) return -ENOMEM;
+
+    consequence_add(&ret->notes, CONSEQUENCE_NOTICE, tenant_bare(in->app->name), NULL,
+                    "revision %" PRIu64
+                    " is a rollback that is still rolling out, so this one only waits for it",
+                    first->revision);
+    list_services(in, arena, ret);
+    return 0;
+}
+
 static int prepare(struct rollback_input *in, uint64_t to, struct arena *arena,
                    struct rollback *ret, struct err *why) {
+    const struct spec *first = rollback_under_way(in->app);
+    if (first && repeats_rollback(in, first, to)) return join_rollback(in, first, arena, ret);
+
     in->target = to ? find_revision(in->app, to) : default_target(in, arena);
     int r = compose_target(in, to, arena, ret, why);
     if (r < 0) return r;
@@ -227,11 +326,65 @@ static int prepare(struct rollback_input *in, uint64_t to, struct arena *arena,
 
     const bool is_already_done = is_repeated && to;
     if (!is_already_done && keeps_everything(in, ret->manifest))
-        return fail_without_change(in, &ret->plan, arena, why);
+        return fail_without_change(in, ret, arena, why);
 
-    warn_about_failed_target(in, arena, &ret->plan);
-    rollback_describe_effects(in->app->spec->app, ret->manifest, &in->named, arena, &ret->plan);
-    return check_others_keep_data(in, ret->manifest, arena, why);
+    note_failed_target(in, arena, ret);
+    list_services(in, arena, ret);
+    return check_others_keep_data(in, ret->manifest, why);
+}
+
+/* --- the request ----------------------------------------------------------------------------- */
+
+static void allow(Orlop__Consent *consent, struct arena *arena, enum consequence_kind kind,
+                  const char *object) {
+    auto_free char *text =
+        mem_printf("%s%s%s", consequence_kind_names[kind], *object ? ":" : "", object);
+    const char *copy = text ? arena_strdup(arena, text) : NULL;
+    if (copy) consent->allow[consent->n_allow++] = copy;
+    arena->exhausted |= !copy;
+}
+
+/* The options and the named services accept what they are for. NULL: out of memory. */
+static Orlop__Consent *consent_of(const struct rollback_input *in, const Orlop__Consent *given,
+                                  bool is_under_way, struct arena *arena) {
+    Orlop__Consent *m = pb_new(arena, consent);
+    const size_t most =
+        (given ? given->n_allow : 0) + 2 * in->named.n + CONSEQUENCE_HARMFUL_KINDS + 1;
+    if (!m || !(m->allow = arena_alloc(arena, most * sizeof *m->allow))) return NULL;
+    for (size_t i = 0; given && i < given->n_allow; i++) m->allow[m->n_allow++] = given->allow[i];
+    if (given) m->plan = given->plan;
+
+    for (int kind = 0;
+         (in->mode == ROLLBACK_ALL || is_under_way) && kind < CONSEQUENCE_HARMFUL_KINDS; kind++)
+        allow(m, arena, kind, "");
+    if (in->mode == ROLLBACK_CODE)
+        allow(m, arena, CONSEQUENCE_OLD_CREDENTIAL, ""); /* commands go back as they were */
+    for (size_t i = 0; i < in->named.n; i++) {
+        allow(m, arena, CONSEQUENCE_OLD_SOFTWARE, in->named.v[i]);
+        allow(m, arena, CONSEQUENCE_DATA_LOSS, in->named.v[i]);
+    }
+    return m;
+}
+
+static void make_request(const struct rollback_input *in, const Orlop__AppRollbackRequest *request,
+                         struct arena *arena, struct rollback *ret) {
+    Orlop__AppApplyRequest *apply = &ret->apply;
+    const bool is_whole = !request->n_services;
+    orlop__app_apply_request__init(apply);
+    apply->request = request->request;
+    apply->app = ret->manifest;
+    apply->only = request->services;
+    apply->n_only = request->n_services;
+    apply->remove_orphans = is_whole;
+    apply->skip_canary = true;
+    apply->skip_migrations =
+        is_whole && in->mode != ROLLBACK_ALL && upgrade_is_complete(in->app->state->rules);
+    apply->rollback_to = ret->plan.to;
+    apply->consent = consent_of(in, request->consent, ret->is_under_way, arena);
+
+    /* The manifest has parts of the current release, so it must not overwrite a write that is still in flight. */
+    apply->has_revision = true;
+    apply->revision = ret->plan.revision;
 }
 
 int rollback_prepare(const struct state *s, const Orlop__AppRollbackRequest *request,
@@ -240,6 +393,8 @@ int rollback_prepare(const struct state *s, const Orlop__AppRollbackRequest *req
     const char *name = tenant_bare(request->app);
     if (!a) return err_say(why, -ENOENT, "no such app: %s", name);
     if (a->removing) return err_say(why, -EBUSY, "app %s is being removed", name);
+    if (request->all && request->code_only)
+        return err_say(why, -EINVAL, "--all and --code-only exclude each other");
     if (request->revision && request->revision != app_history_at(a, 0)->revision)
         return err_say(why, -EBUSY, "app %s was changed by another request; retry", name);
 
@@ -250,9 +405,14 @@ int rollback_prepare(const struct state *s, const Orlop__AppRollbackRequest *req
             return err_say(why, -ENOMEM, "out of memory");
 
     struct spec *accepted = release_pin_accepted(a);
-    struct rollback_input in = {
-        .app = a, .accepted = accepted, .named = named, .code_only = request->code_only};
+    struct rollback_input in = {.app = a,
+                                .accepted = accepted,
+                                .named = named,
+                                .mode = request->all         ? ROLLBACK_ALL
+                                        : request->code_only ? ROLLBACK_CODE
+                                                             : ROLLBACK_FILE};
     const int r = accepted ? prepare(&in, request->to, arena, ret, why) : -ENOMEM;
+    if (r == 0) make_request(&in, request, arena, ret);
     spec_unpin(accepted);
     return r == -ENOMEM || arena->exhausted ? err_say(why, -ENOMEM, "out of memory") : r;
 }

@@ -5,11 +5,15 @@
 #define ORLOP_SCHEDULER_STATE_ROLLBACK_ROLLBACK_H
 
 #include "history.pb-c.h"
+#include "proto/model/consequence.h"
 #include "scheduler/state/state.h"
 
 struct rollback {
-    Orlop__App *manifest;        /* a deep copy, which the caller may edit */
-    Orlop__AppRollbackPlan plan; /* without `diff` */
+    Orlop__App *manifest;         /* a deep copy, which the caller may edit */
+    Orlop__AppRollbackPlan plan;  /* only its revisions, services and images */
+    struct consequences notes;    /* about what does not go back */
+    Orlop__AppApplyRequest apply; /* deploys the manifest; borrows from the request */
+    bool is_under_way;            /* the manifest is that of a rollback that is still rolling out */
 };
 
 /* RET is allocated in ARENA. -ENOENT: no such app, revision or service, or nothing to roll back. -EBUSY, -EINVAL, -ENOMEM. */

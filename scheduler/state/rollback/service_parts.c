@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "service_parts.h"
 
+#include "proto/model/data_mount.h"
+#include "proto/model/origin.h"
 #include "proto/model/revision.h"
-#include "proto/model/rollback_effects.h"
 #include "scheduler/state/release/content_versions.h"
 
 static Orlop__Mount *mount_at(Orlop__Mount *const *mounts, size_t n, const char *path) {
@@ -39,7 +40,7 @@ static void merge_mounts(struct draft *d, Orlop__Service *def, const Orlop__Serv
 
 void service_parts_use_data(struct draft *d, Orlop__Service *def, const struct spec *current) {
     const Orlop__Service *now = spec_find(current, def->name)->def;
-    merge_mounts(d, def, now, def, rollback_mount_has_data);
+    merge_mounts(d, def, now, def, data_mount_holds_data);
 
     for (size_t i = 0; i < now->n_mounts; i++) {
         const char *key = now->mounts[i]->source;
@@ -75,6 +76,25 @@ static void use_program(Orlop__Service *def, const Orlop__Service *old) {
     def->n_pre_stop = old->n_pre_stop;
 }
 
+/* The environment stays, and the other settings that can have variables go back. */
+static void use_origin_of_program(struct draft *d, Orlop__Service *def, const Orlop__Service *old) {
+    Orlop__Origin *o = def->origin;
+    const size_t n_old = old->origin ? old->origin->n_interpolations : 0;
+    Orlop__Interpolation **all =
+        o ? arena_alloc(d->arena, (o->n_interpolations + n_old + 1) * sizeof(void *)) : NULL;
+    size_t n = 0;
+    if (!all) return;
+
+    for (size_t i = 0; i < o->n_interpolations; i++)
+        if (str_starts(o->interpolations[i]->setting, ORIGIN_ENVIRONMENT))
+            all[n++] = o->interpolations[i];
+    for (size_t i = 0; i < n_old; i++)
+        if (!str_starts(old->origin->interpolations[i]->setting, ORIGIN_ENVIRONMENT))
+            all[n++] = old->origin->interpolations[i];
+    o->interpolations = all;
+    o->n_interpolations = n;
+}
+
 bool service_parts_code_differs(const struct spec_service *now, const struct spec_service *old) {
     for (size_t i = 0; i < old->def->n_configs; i++)
         if (revisions_resource_changed(now->app, old->app, "config", old->def->configs[i]->source))
@@ -105,12 +125,6 @@ static void add_removed_variables(struct draft *d, Orlop__Service *def, const Or
     map_fini(&current);
 }
 
-static bool has_secret_at(const Orlop__Service *def, const char *path) {
-    for (size_t i = 0; i < def->n_secrets; i++)
-        if (str_eq(def->secrets[i]->target, path)) return true;
-    return false;
-}
-
 /* A secret that the app still has keeps its current value. */
 static void add_removed_secrets(struct draft *d, Orlop__Service *def, const Orlop__Service *old,
                                 const struct spec *target) {
@@ -122,7 +136,7 @@ static void add_removed_secrets(struct draft *d, Orlop__Service *def, const Orlo
 
     for (size_t i = 0; i < old->n_secrets; i++) {
         Orlop__ContentUse *use = old->secrets[i];
-        if (has_secret_at(def, use->target)) continue;
+        if (revisions_find_secret_at(def, use->target)) continue;
         if (!map_get(&d->secrets, use->source))
             draft_put(d, &d->secrets, use->source, spec_secret(target, use->source));
         all[def->n_secrets++] = use;
@@ -136,6 +150,7 @@ void service_parts_use_code(struct draft *d, Orlop__Service *def, const struct s
     if (!old) return;
 
     use_program(def, old);
+    use_origin_of_program(d, def, old);
     merge_mounts(d, def, def, old, is_not_image);
     add_removed_variables(d, def, old);
     add_removed_secrets(d, def, old, target);

@@ -14,6 +14,7 @@
 #include "cli/output/render.h"
 #include "handlers.h"
 #include "proto/base/image_name.h"
+#include "proto/model/consequence.h"
 #include "reply.h"
 
 enum {
@@ -139,6 +140,9 @@ static void reply_deployed(struct call *c) {
         m.changes = d->foreseen->changes;
         m.n_changes = d->foreseen->n_changes;
         m.revision = d->before->revision;
+        m.consequences = d->foreseen->consequences;
+        m.n_consequences = d->foreseen->n_consequences;
+        m.plan = d->foreseen->plan;
         m.changed = !d->before->exists || deploy_would_change(d->foreseen);
         for (size_t i = 0; i < m.n_changes; i++) warn_if_start_would_fail(c, m.changes[i]);
         for (size_t i = 0; i < d->foreseen->n_warnings; i++)
@@ -146,6 +150,8 @@ static void reply_deployed(struct call *c) {
     } else {
         m.revision = d->applied->revision;
         m.changed = d->applied->changed;
+        m.consequences = d->applied->consequences;
+        m.n_consequences = d->applied->n_consequences;
         for (size_t i = 0; i < d->applied->n_warnings; i++)
             add_issue_at(c, "", d->applied->warnings[i], true);
     }
@@ -168,6 +174,19 @@ static void send_apply_or_dry_run(struct call *c, Orlop__AppApplyRequest *q) {
     call_then(c, reply_deployed);
 }
 
+/* Like `up --remove-orphans`, that option accepts the removal of another project's services. */
+static Orlop__Consent *consent_of(struct call *c, const Orlop__DeployRequest *wish) {
+    if (!wish->remove_orphans) return wish->consent;
+    Orlop__Consent *m = need(pb_new(&c->arena, consent));
+    if (wish->consent) *m = *wish->consent;
+
+    const char **allow = need(arena_alloc(&c->arena, (m->n_allow + 1) * sizeof *allow));
+    for (size_t i = 0; i < m->n_allow; i++) allow[i] = m->allow[i];
+    allow[m->n_allow++] = consequence_kind_names[CONSEQUENCE_OTHER_PROJECT];
+    m->allow = allow;
+    return m;
+}
+
 static void build_and_send_apply(struct call *c) {
     const struct deploying *d = c->data;
     auto_strv struct strv keep = {0};
@@ -185,7 +204,12 @@ static void build_and_send_apply(struct call *c) {
                                           .before = d->before,
                                           .keep = &keep,
                                           .remove_orphans = d->wish->remove_orphans};
-    apply_request_init(&request, &options);
+    if (apply_request_init(&request, &options) < 0) {
+        apply_request_fini(&request);
+        reply_error_with_status(c, 413, -E2BIG, "the app is too large");
+        return;
+    }
+    request.message.consent = consent_of(c, d->wish);
     request.message.request = call_next_request_id(c);
     request.message.files = "-";
     if (request.orphans.n)

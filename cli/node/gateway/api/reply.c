@@ -40,7 +40,12 @@ void reply_send_error(struct call *c, const struct err *err) {
         http_deauthenticate(c->http);
     }
     if (status == 429 || status == 503) http_set_header(c->http, "Retry-After", "1");
-    call_respond(c, status, reply_error_json(err));
+
+    json_t *body = reply_error_json(err);
+    if (c->refusal && c->refusal->n_consequences) {
+        ensure(json_object_update_new(body, render_json_of(&c->refusal->base)) == 0);
+    }
+    call_respond(c, status, body);
 }
 
 void reply_error_with_status(struct call *c, unsigned status, int code, const char *fmt, ...) {

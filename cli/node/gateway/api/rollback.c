@@ -23,9 +23,6 @@ struct rollback_call {
 static void reply_rolled_back(struct call *c) {
     const struct rollback_call *r = c->data;
     const Orlop__AppRollbackPlan *plan = r->client.plan;
-    auto_strv struct strv warnings = {0};
-    for (size_t i = 0; i < plan->n_warnings; i++)
-        ensure(strv_add(&warnings, plan->warnings[i]) == 0);
 
     Orlop__RollbackAnswer m = ORLOP__ROLLBACK_ANSWER__INIT;
     m.app = r->client.request.app;
@@ -35,16 +32,16 @@ static void reply_rolled_back(struct call *c) {
         m.changes = r->predicted->changes;
         m.n_changes = r->predicted->n_changes;
         m.changed = deploy_would_change(r->predicted);
-        for (size_t i = 0; i < r->predicted->n_warnings; i++)
-            ensure(strv_add(&warnings, r->predicted->warnings[i]) == 0);
+        m.warnings = r->predicted->warnings, m.n_warnings = r->predicted->n_warnings;
+        m.consequences = r->predicted->consequences,
+        m.n_consequences = r->predicted->n_consequences;
+        m.plan = r->predicted->plan;
     } else {
         m.revision = r->applied->revision;
         m.changed = r->applied->changed;
-        for (size_t i = 0; i < r->applied->n_warnings; i++)
-            ensure(strv_add(&warnings, r->applied->warnings[i]) == 0);
+        m.warnings = r->applied->warnings, m.n_warnings = r->applied->n_warnings;
+        m.consequences = r->applied->consequences, m.n_consequences = r->applied->n_consequences;
     }
-    m.warnings = warnings.v;
-    m.n_warnings = warnings.n;
     reply_message(c, &m.base);
 }
 
@@ -82,6 +79,8 @@ void rollback_begin(struct call *c, const struct api_call *, ProtobufCMessage *r
     q.n_services = params->n_services;
     q.to = params->to;
     q.code_only = params->code_only;
+    q.all = params->all;
+    q.consent = params->consent;
 
     struct rollback_call *r = c->data = need(arena_alloc(&c->arena, sizeof *r));
     r->client = (struct rollback_client){.request = q, .arena = &c->arena};

@@ -298,6 +298,7 @@ static void route_request(struct call *c) {
 static void on_api_request(void *ctx, struct http_request *http) {
     struct orlop *o = ctx;
     o->refuse = reply_send_error;
+    o->refuses_harm = true;
     call_begin(o, http, "", route_request);
 }
 
@@ -311,6 +312,7 @@ static void route_webhook_request(struct call *c) {
 static void on_webhook_request(void *ctx, struct http_request *http) {
     struct orlop *o = ctx;
     o->refuse = reply_send_error;
+    o->refuses_harm = true;
     call_begin(o, http, "", route_webhook_request);
 }
 

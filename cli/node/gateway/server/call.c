@@ -17,6 +17,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/base/timer.h"
+#include "proto/model/consequence.h"
 #include "proto/model/write_outcome.h"
 
 enum {
@@ -113,6 +114,9 @@ static void handle_response(struct ask *a, const struct err *err) {
     if (!why.code && unpack_response(a, &failure) == 0 && a->method == ORLOP__METHOD__IMAGE_INSPECT)
         /* Validate the image once here, because many handlers parse its config. */
         (void) docker_image_check_config_size(*a->ret, &why);
+    if (err->code && a->got.len)
+        c->refusal =
+            arena_unpack(&c->arena, &orlop__consequences__descriptor, a->got.data, a->got.len);
     if (a->why) *a->why = why;
     if ((why.code && a->why) || (why.code == -ENOENT && a->may_miss))
         *a->ret = NULL;
@@ -198,6 +202,9 @@ static struct ask *start_request(struct call *c, uint32_t method, const Protobuf
     a->orlop = c->orlop;
     a->desc = method_response_type(method);
     ensure(a->desc);
+
+    Orlop__Consent **consent = c->orlop->refuses_harm ? NULL : consent_field(request);
+    if (consent) *consent = consent_to_everything();
     ProtobufCBinaryData sent = pack_with_credentials(c, &method, request);
     a->method = method;
     a->request = sent.data;

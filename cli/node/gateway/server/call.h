@@ -39,14 +39,15 @@ struct orlop {
     uint64_t writes;                    /* the last RequestId number */
     bool writers[HTTP_CONNECTIONS_MAX]; /* call_next_request_id: numbers in use */
     int door;                           /* control socket that starts builders (builder.h) */
-    bool of_service;                    /* clients are containers or remote, and cannot build */
-    unsigned builds;                    /* in progress */
-    struct list execs, consoles;        /* exec.c */
-    unsigned followed;                  /* detached execs whose exit is awaited */
-    struct list readers;                /* events.c: clients of /events */
-    json_t *told;                       /* recent worker-generated events, or NULL */
-    uint64_t n_told;                    /* their total number */
-    json_t *images;                     /* containers.c: a digest -> its `Config`; NULL: none yet */
+    bool refuses_harm;           /* false: every request allows its consequences, as Docker would */
+    bool of_service;             /* clients are containers or remote, and cannot build */
+    unsigned builds;             /* in progress */
+    struct list execs, consoles; /* exec.c */
+    unsigned followed;           /* detached execs whose exit is awaited */
+    struct list readers;         /* events.c: clients of /events */
+    json_t *told;                /* recent worker-generated events, or NULL */
+    uint64_t n_told;             /* their total number */
+    json_t *images;              /* containers.c: a digest -> its `Config`; NULL: none yet */
     /* Sends an error response. NULL: use Docker's format. */
     void (*refuse)(struct call *c, const struct err *err);
 };
@@ -79,6 +80,7 @@ struct call {
         char tenant[TENANT_NAME_MAX];
     } bearer;
     struct err err;
+    const Orlop__Consequences *refusal; /* what preceded the last error of a request; may be NULL */
     void (*next)(struct call *c);
     void (*refuse)(struct call *c, const struct err *err); /* replaces orlop.refuse; may be NULL */
     void (*fini)(struct call *c);                          /* frees DATA; NULL allowed */

@@ -4,6 +4,7 @@
 #include "manifest.h"
 #include "previews.h"
 #include "proto/base/mem.h"
+#include "proto/model/consequence.h"
 #include "proto/model/preview.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/rows.h"
@@ -118,7 +119,17 @@ static void fini(struct state *s) {
     rows_fini(&s->preview_settings, row_free);
 }
 
+static void list_ended_previews(const struct state *s, Orlop__Entry__WhatCase what,
+                                const void *request, struct consequences *list) {
+    const Orlop__AppRemoveRequest *r = what == ORLOP__ENTRY__WHAT_APP_REMOVE ? request : NULL;
+    map_each_while (r, const Orlop__Preview, p, &s->previews)
+        if (str_eq(p->original, r->app))
+            consequence_add(list, CONSEQUENCE_NOTICE, p->app, NULL,
+                            "preview %s is deleted too, with its copy of the data", p->app);
+}
+
 const struct state_feature previews_state = {
+    .list_consequences = list_ended_previews,
     .apply = apply_entry,
     .admit = admit_write,
     .guard = guard_write,

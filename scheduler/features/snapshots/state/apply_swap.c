@@ -195,7 +195,15 @@ static void start_services(struct state *s, const Orlop__Swap *w) {
     r.only = swaps_relocates(w) ? w->only : w->services;
     r.n_only = swaps_relocates(w) ? w->n_only : w->n_services;
     if (legacy_applies(a)) legacy_after_swap(a, w);
-    (void) apply__start_stopped_containers(s, a, &r);
+    if (!w->n_left_stopped) {
+        (void) apply__start_stopped_containers(s, a, &r);
+        return;
+    }
+
+    const struct strv stopped = {.v = w->left_stopped, .n = w->n_left_stopped};
+    r.n_only = 1;
+    for (r.only = w->services; r.only < w->services + w->n_services; r.only++)
+        if (!strv_has(&stopped, *r.only)) (void) apply__start_stopped_containers(s, a, &r);
 }
 
 /* The app's code needs the schema of a migration that completed after the standby copy was made. */

@@ -4,6 +4,7 @@
 #include "binds.h"
 #include "removed_keep.h"
 #include "scheduler/state/admission/only_copy.h"
+#include "scheduler/state/consequences/consequences.h"
 #include "scheduler/state/state_feature.h"
 #include "snaps.h"
 
@@ -69,6 +70,55 @@ static void delete_swaps(struct state *s, const char *tenant) {
     }
 }
 
+/* A copy on a node that is down still counts: removing that node gets the same check. */
+static bool is_only_on(const struct node *n, const Orlop__SnapPart *p) {
+    bool here = false;
+    for (size_t i = 0; i < p->n_nodes; i++) {
+        if (str_eq(p->nodes[i], n->name))
+            here = true;
+        else if (state_node(n->state, p->nodes[i]))
+            return false;
+    }
+    return here;
+}
+
+static bool is_lost_with_node(const struct node *n, const Orlop__Snap *m) {
+    for (size_t i = 0; n && i < m->n_parts; i++)
+        if (is_only_on(n, m->parts[i])) return true;
+    return false;
+}
+
+/* These do not keep a node or a tenant from being removed in apply, because they expire. */
+static void list_deleted_snapshots(const struct state *s, const char *tenant, const struct node *n,
+                                   struct consequences *list) {
+    const Orlop__Snap *m;
+    for (size_t i = 0; (m = snaps_next_in(s, SNAPS_AUTOMATIC, &i));) {
+        const struct tenant_id owner = tenant_of(m->app);
+        if (m->n_copies || !(tenant ? str_eq(owner.name, tenant) : is_lost_with_node(n, m)))
+            continue;
+        consequence_add(list, CONSEQUENCE_DATA_LOSS, tenant ? tenant : n->name,
+                        "save it with `orlop snapshot export`",
+                        "this deletes the data of removed containers in snapshot %s%s%s", m->name,
+                        owner.set ? " of tenant " : "", owner.name);
+    }
+}
+
+static void list_snapshot_consequences(const struct state *s, Orlop__Entry__WhatCase what,
+                                       const void *request, struct consequences *list) {
+    if (what == ORLOP__ENTRY__WHAT_TENANT_REMOVE)
+        list_deleted_snapshots(s, ((const Orlop__TenantRemoveRequest *) request)->name, NULL, list);
+    if (what == ORLOP__ENTRY__WHAT_NODE_REMOVE)
+        list_deleted_snapshots(
+            s, NULL, state_node(s, ((const Orlop__NodeRemoveRequest *) request)->node), list);
+
+    const Orlop__SwapBeginRequest *r = what == ORLOP__ENTRY__WHAT_SWAP_BEGIN ? request : NULL;
+    const bool restores = r && r->manifest && r->swap->kind == ORLOP__SWAP__KIND__ROLLBACK;
+    const struct app *a = restores ? state_app(s, r->swap->app) : NULL;
+    if (a && !a->removing)
+        consequences_of_restore(a, r->manifest,
+                                &(struct strv){.v = r->swap->only, .n = r->swap->n_only}, list);
+}
+
 static void forget_tenant(struct state *s, const char *tenant) {
     char key[TENANT_FULL_MAX];
     const Orlop__Snap *m;
@@ -112,18 +162,6 @@ static int check_tenant_has_no_snapshots(const struct state *s, const char *tena
         if (str_eq(tenant_of(w->app).name, tenant) && !snaps_swap_is_over(w))
             return state_tenant_in_use(why, tenant, "a rollback", "restore --accept", w->app);
     return 0;
-}
-
-/* A copy on a node that is down still counts: removing that node gets the same check. */
-static bool is_only_on(const struct node *n, const Orlop__SnapPart *p) {
-    bool here = false;
-    for (size_t i = 0; i < p->n_nodes; i++) {
-        if (str_eq(p->nodes[i], n->name))
-            here = true;
-        else if (state_node(n->state, p->nodes[i]))
-            return false;
-    }
-    return here;
 }
 
 static int list_snapshot_if_only_on(const struct node *n, const Orlop__Snap *m, struct strv *list) {
@@ -180,6 +218,7 @@ const struct state_feature snapshots_state = {
     .disk_lost = apply__snaps_on_disk_lost,
     .disk_found = apply__snaps_on_disk_found,
     .list_only_on = list_snapshots_only_on,
+    .list_consequences = list_snapshot_consequences,
     .list_not_in = list_snapshots_not_in_backup,
     .check_tenant_removal = check_tenant_has_no_snapshots,
     .tenant_removed = forget_tenant,

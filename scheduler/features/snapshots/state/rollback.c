@@ -12,6 +12,7 @@
 #include "proto/model/microvm.h"
 #include "proto/model/revision.h"
 #include "proto/model/shared_ns.h"
+#include "proto/model/upgrade.h"
 #include "rollback_internal.h"
 #include "scheduler/features/snapshots/state/swaps.h"
 #include "scheduler/features/tenants/state/quota_disk.h"
@@ -23,6 +24,7 @@
 #include "scheduler/state/data/volname.h"
 #include "scheduler/state/placement/rules_place.h"
 #include "scheduler/state/release/release.h"
+#include "scheduler/state/rollback/restrictions.h"
 #include "scheduler/state/rules.h"
 #include "selection.h"
 #include "subset.h"
@@ -502,6 +504,46 @@ static int plan_files_only_restore(struct rollback *b, struct err *why) {
     return r;
 }
 
+static int keep_route_restrictions(const struct rollback *b, Orlop__App **manifest) {
+    if (!b->app || b->app->removing) return 0;
+    struct spec *accepted = release_pin_accepted(b->app);
+    const int r = accepted ? restrictions_keep_in_manifest(manifest, accepted, b->arena) : -ENOMEM;
+    spec_unpin(accepted);
+    return r;
+}
+
+/* Only a new container can take such data over from the swap. */
+static bool restores_data_of_containers(const struct rollback *b, const char *service) {
+    for (size_t i = 0; i < b->swap->n_fills; i++) {
+        const Orlop__SwapFill *f = b->swap->fills[i];
+        const bool is_layer = f->place->kind == ORLOP__SNAP_PLACE__KIND__ROOT && !f->place->machine;
+        if (*f->tree && !is_layer && str_eq(f->place->service, service)) return true;
+    }
+    return false;
+}
+
+/* A service that a user has stopped, such as a mailer with an old queue, must not act on the restored data. */
+static void leave_stopped_services(struct rollback *b) {
+    Orlop__Swap *w = b->swap;
+    if (!b->app || !upgrade_is_complete(b->s->rules)) return;
+    for (size_t i = 0; i < w->n_services; i++) {
+        const struct service *svc = map_get(&b->app->services, w->services[i]);
+        const bool is_stopped =
+            svc && svc->n_resting && !rule_active(svc) && !release_has_stopped_migration(svc);
+        if (!is_stopped || restores_data_of_containers(b, svc->name)) continue;
+        PB_LIST_ADD_WORD(b->arena, w, left_stopped, svc->name);
+        rollback__note(
+            b, "%s stays stopped, and only its volumes are restored; `orlop start %s` starts it",
+            svc->name, svc->name);
+    }
+
+    size_t kept = 0;
+    for (size_t i = 0; i < w->n_fills; i++)
+        if (!pb_list_has(w->left_stopped, w->n_left_stopped, w->fills[i]->place->service))
+            w->fills[kept++] = w->fills[i];
+    w->n_fills = kept;
+}
+
 int rollback_plan(struct arena *a, const struct state *s, const Orlop__Snap *m,
                   Orlop__SwapBeginRequest *ret, struct err *why) {
     return rollback_plan_with(a, s, m, &(struct rollback_options){0}, ret, why);
@@ -523,6 +565,7 @@ int rollback_plan_with(struct arena *a, const struct state *s, const Orlop__Snap
     b.swap->app = m->app;
     b.swap->snapshot = m->name;
     int r = tenants_enforce_isolation(s, ret->manifest, why);
+    if (!r) r = keep_route_restrictions(&b, &ret->manifest);
     if (!r) r = spec_copy(ret->manifest, m->revision, &b.spec);
     if (!r) r = spec_seal(b.spec);
     selected.data_only |= lacks_definition(ret->manifest);
@@ -532,6 +575,7 @@ int rollback_plan_with(struct arena *a, const struct state *s, const Orlop__Snap
     if (!r)
         r = restores_only_files(&b) ? plan_files_only_restore(&b, why) : plan_full_restore(&b, why);
     if (!r && restores_only_files(&b)) ret->manifest = NULL;
+    if (!r) leave_stopped_services(&b);
     spec_unref(b.spec);
     map_fini(&b.volumes);
     map_fini(&b.bind_nodes);

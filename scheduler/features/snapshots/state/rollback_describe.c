@@ -64,7 +64,8 @@ static void note_if_stopped(struct arena *a, const struct service *svc,
     char text[PLAN_LINE_MAX];
     if (!svc->n_resting) return;
 
-    snprintf(text, sizeof text, "the restore also starts the stopped containers of %s", svc->name);
+    snprintf(text, sizeof text,
+             "the restore starts the stopped containers of %s, to give them their data", svc->name);
     PB_LIST_ADD_WORD(a, ret, notes, text);
 }
 
@@ -110,6 +111,7 @@ void rollback_describe(struct arena *a, const struct state *s, const Orlop__Swap
         const struct spec_service *now = svc ? rule_wanted(svc) : NULL;
         if (!restored || (w->n_only && !pb_list_has(w->only, w->n_only, w->services[i]))) def = now;
         list_service_definition_change(a, now, def, ret);
+        if (pb_list_has(w->left_stopped, w->n_left_stopped, w->services[i])) continue;
         if (def) PB_LIST_ADD(a, ret, restarts, w->services[i]);
         if (runs_once(def, svc)) PB_LIST_ADD(a, ret, reruns, w->services[i]);
         if (def && svc) note_if_stopped(a, svc, ret);

@@ -125,6 +125,8 @@ static int check_restarted(const Orlop__Swap *w, const struct service *svc, int6
 }
 
 static bool swap_starts_service(const Orlop__Swap *w, const char *service) {
+    if (strv_has(&(struct strv){.v = w->left_stopped, .n = w->n_left_stopped}, service))
+        return false;
     if (!swaps_relocates(w)) return snaps_swap_includes_service(w, service);
     for (size_t i = 0; i < w->n_only; i++)
         if (str_eq(w->only[i], service)) return true;

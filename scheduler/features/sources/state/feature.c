@@ -3,6 +3,7 @@
 #include "age_keys.h"
 #include "preview_sources.h"
 #include "proto/base/mem.h"
+#include "proto/model/consequence.h"
 #include "proto/validate/source_settings.h"
 #include "proto/validate/source_status.h"
 #include "scheduler/state/rows.h"
@@ -215,7 +216,44 @@ static void fini(struct state *s) {
     explicit_bzero(s->source_seed, sizeof s->source_seed);
 }
 
+static void list_closed_previews(const struct state *s, const char *app,
+                                 struct consequences *list) {
+    map_each (const Orlop__Preview, p, &s->previews)
+        if (p->pull_request && str_eq(p->original, app) && !str_eq(p->state, "removing"))
+            consequence_add(
+                list, CONSEQUENCE_DATA_LOSS, app, NULL,
+                "preview %s follows a pull request of this source, and is deleted with its volumes",
+                p->app);
+}
+
+/* A form cannot show the stored credentials, so it is easy to replace them with none. */
+static void list_dropped_credentials(const Orlop__StoredSource *old,
+                                     const Orlop__SourceAddRequest *r, struct consequences *list) {
+    const Orlop__SourceCredentials *now = old->credentials, *next = r->credentials;
+    const bool has_credential = *now->token || *now->ssh_key;
+    const bool gets_credential = next && (*next->token || *next->ssh_key);
+    if (has_credential && !gets_credential && str_eq(old->settings->url, r->settings->url))
+        consequence_add(list, CONSEQUENCE_DATA_LOSS, r->settings->app, "enter it again",
+                        "the source of %s loses its %s", r->settings->app,
+                        *now->token ? "access token" : "SSH key");
+}
+
+static void list_source_consequences(const struct state *s, Orlop__Entry__WhatCase what,
+                                     const void *request, struct consequences *list) {
+    const Orlop__SourceChangeRequest *change =
+        what == ORLOP__ENTRY__WHAT_SOURCE_CHANGE ? request : NULL;
+    if (change && str_eq(change->action, "remove")) list_closed_previews(s, change->app, list);
+
+    const Orlop__SourceAddRequest *add = what == ORLOP__ENTRY__WHAT_SOURCE_ADD ? request : NULL;
+    const Orlop__StoredSource *old = add ? sources_find(s, add->settings->app) : NULL;
+    if (!old) return;
+    if (!preview_sources_same_repository(old->settings, add->settings))
+        list_closed_previews(s, add->settings->app, list);
+    list_dropped_credentials(old, add, list);
+}
+
 const struct state_feature sources_state = {
+    .list_consequences = list_source_consequences,
     .apply = apply_entry,
     .admit = admit_write,
     .save = save,

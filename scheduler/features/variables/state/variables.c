@@ -22,7 +22,7 @@ static size_t content_bytes(const Orlop__AppVariables *m) {
     size_t sum = 0;
     for (size_t i = 0; i < m->n_variables; i++) {
         const Orlop__Variable *v = m->variables[i];
-        sum += strlen(v->name) + strlen(v->value) + v->data.len;
+        sum += strlen(v->name) + strlen(v->value) + strlen(v->expression) + v->data.len;
     }
     return sum;
 }
@@ -49,6 +49,7 @@ static void free_row(void *row) {
     for (size_t i = 0; m && i < m->n_variables; i++) {
         const Orlop__Variable *v = m->variables[i];
         explicit_bzero(str_writable(v->value), strlen(v->value));
+        explicit_bzero(str_writable(v->expression), strlen(v->expression));
         if (v->data.len) explicit_bzero(v->data.data, v->data.len);
     }
     row_free(row);
@@ -95,7 +96,8 @@ static Orlop__Variable *find_old(const struct planned_row *c, const Orlop__Varia
 }
 
 static bool same_content(const Orlop__Variable *a, const Orlop__Variable *b) {
-    return str_eq(a->value, b->value) && a->data.len == b->data.len &&
+    return str_eq(a->value, b->value) && str_eq(a->expression, b->expression) &&
+           a->data.len == b->data.len &&
            (!a->data.len || memcmp(a->data.data, b->data.data, a->data.len) == 0);
 }
 
