@@ -20,7 +20,7 @@ interface Methods {
   "app-life": [M.AppLifeRequest, M.AppLifeAnswer];
   "app-remove": [M.AppRemoveRequest, M.WriteAnswer];
   "app-rollback-plan": [M.AppRollbackRequest, M.AppRollbackPlan];
-  "app-scale": [M.AppScaleRequest, M.AppApplyAnswer];
+  "app-scale": [M.AppScaleRequest, M.WriteAnswer];
   "app-status": [M.AppStatusRequest, M.AppStatusAnswer];
   "audit-list": [M.AuditListRequest, M.AuditList];
   "backup-status": [M.Empty, M.BackupStatus];
@@ -71,10 +71,20 @@ export class Refused extends Error {
     message: string,
     readonly status: number,
     readonly issues: Issue[] = [],
+    readonly consequences: M.Consequence[] = [],
+    readonly plan = "",
   ) {
     super(message);
   }
 }
+
+/** Accepts the harmful consequences that a plan or a refusal has shown, but only for the state that it was about. */
+export const consentTo = ({ consequences, plan }: M.Consequences): M.Consent => ({
+  allow: consequences
+    .filter(({ refused }) => refused)
+    .map(({ kind, object }) => (object === "*" ? kind : `${kind}:${object}`)),
+  plan,
+});
 
 export const textOf = (error: unknown) => (error instanceof Refused ? error.message : "Orlop is not responding");
 
@@ -89,7 +99,8 @@ export async function post(method: string, body: object, signal?: AbortSignal, o
   const response = await fetch(`api/v1/${method}`, { method: "POST", headers, body: JSON.stringify(body), signal });
   if (response.ok) return response;
   const said = await response.json().catch(() => ({}));
-  const refused = new Refused(said.error?.message ?? `HTTP ${response.status}`, response.status, said.issues);
+  const message = said.error?.message ?? `HTTP ${response.status}`;
+  const refused = new Refused(message, response.status, said.issues, said.consequences, said.plan);
   if (refused.status === 401 && !OPEN.includes(method) && sent === token.get()) signOut(refused.message);
   throw refused;
 }

@@ -2,11 +2,13 @@
 // An action's button, confirmation dialog and result notification.
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { Refused } from "../link/api";
+import { consentTo, Refused } from "../link/api";
+import type { Consent, Consequence } from "../link/messages";
 import { mayOperate, mayWrite } from "../link/session";
 import { lost } from "../model/cluster";
 import { sentence } from "../model/format";
 import { useValue, Value } from "../model/value";
+import { Consequences } from "./consequences";
 
 export interface Action {
   verb: string;
@@ -19,8 +21,8 @@ export interface Action {
   question?: string;
   fields?: ComponentChildren;
   danger?: boolean;
-  /** Answers what has happened. */
-  run(form: FormData): Promise<string>;
+  /** Answers what has happened. CONSENT is for a request that the scheduler has refused, and the user has repeated. */
+  run(form: FormData, consent?: Consent): Promise<string>;
 }
 
 const asked = new Value<Action | undefined>(undefined);
@@ -32,6 +34,16 @@ export function tell(text: string, failed = false) {
   clearTimeout(toldTimer);
   toldTimer = setTimeout(() => told.set(undefined), failed ? 20_000 : 6000);
 }
+
+/** The result of an action, and what else it has done. */
+export const withConsequences = (result: string, { consequences }: { consequences: Consequence[] }) =>
+  [result, ...consequences.map(({ text }) => text)].join("; ");
+
+/** The next user of this tab must not find the dialog of the last. */
+export const forgetQuestion = () => asked.set(undefined);
+
+const isHarmRefused = (error: unknown): error is Refused =>
+  error instanceof Refused && error.status === 409 && error.consequences.some(({ refused }) => refused);
 
 export const failureOf = (error: unknown) =>
   error instanceof Refused ? sentence(error.message) : "Orlop did not respond. The action may still have succeeded.";
@@ -60,6 +72,7 @@ export function ActionButton({ action, first }: { action: Action; first?: boolea
 function Question({ action }: { action: Action }) {
   const dialog = useRef<HTMLDialogElement>(null);
   const [{ busy, failure }, setState] = useState({ busy: false, failure: "" });
+  const [refusal, setRefusal] = useState<Refused>();
   useLayoutEffect(() => {
     dialog.current?.showModal();
     dialog.current?.querySelector<HTMLInputElement>("input[type=number]")?.select();
@@ -67,16 +80,18 @@ function Question({ action }: { action: Action }) {
   async function submit(form: HTMLFormElement) {
     setState({ busy: true, failure: "" });
     try {
-      tell(await action.run(new FormData(form)));
+      tell(await action.run(new FormData(form), refusal && consentTo(refusal)));
       dialog.current?.close();
     } catch (error) {
       if (!dialog.current) tell(failureOf(error), true);
-      setState({ busy: false, failure: failureOf(error) });
+      setRefusal(isHarmRefused(error) ? error : undefined);
+      setState({ busy: false, failure: isHarmRefused(error) ? "" : failureOf(error) });
     }
   }
   return (
     <dialog ref={dialog} aria-labelledby="asked" aria-describedby="follows" onClose={() => asked.set(undefined)}>
       <form
+        onInput={() => setRefusal(undefined)}
         onSubmit={(event) => {
           event.preventDefault();
           if (!busy) void submit(event.currentTarget);
@@ -85,6 +100,7 @@ function Question({ action }: { action: Action }) {
         <h2 id="asked">{`${action.verb} ${action.subject}?`}</h2>
         <p id="follows">{action.question}</p>
         {action.fields}
+        <div role="alert">{refusal && <Consequences list={refusal.consequences} />}</div>
         {failure && (
           <p class="notice bad" role="alert">
             {failure}
@@ -94,8 +110,12 @@ function Question({ action }: { action: Action }) {
           <button type="button" class="button" onClick={() => dialog.current?.close()}>
             Cancel
           </button>
-          <button type="submit" class={action.danger ? "button danger" : "button first"} aria-disabled={busy}>
-            {action.verb}
+          <button
+            type="submit"
+            class={action.danger || refusal ? "button danger" : "button first"}
+            aria-disabled={busy}
+          >
+            {refusal ? `${action.verb} anyway` : action.verb}
           </button>
         </div>
       </form>

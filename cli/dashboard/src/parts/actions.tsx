@@ -4,7 +4,7 @@ import { call } from "../link/api";
 import type { LifeVerb, NodeInfo } from "../link/messages";
 import type { Service } from "../model/cluster";
 import { count } from "../model/format";
-import type { Action } from "./action";
+import { type Action, withConsequences } from "./action";
 
 /** NAME is a service or a container; without one, the app is meant. */
 function life(verb: LifeVerb, does: string, app: string, name?: string) {
@@ -51,10 +51,10 @@ export const scale = ({ app, service, replicas }: Service): Action => ({
       <input name="replicas" type="number" min={0} max={10000} required defaultValue={String(replicas)} />
     </label>
   ),
-  async run(form) {
+  async run(form, consent) {
     const wanted = Number(form.get("replicas"));
-    await call("app-scale", { app, services: [{ service, replicas: wanted }] });
-    return `${service}: scaling to ${count(wanted, "replica")}`;
+    const answer = await call("app-scale", { app, services: [{ service, replicas: wanted }], consent });
+    return withConsequences(`${service}: scaling to ${count(wanted, "replica")}`, answer);
   },
 });
 
@@ -76,9 +76,9 @@ export const remove = (app: string): Action => ({
       <input name="volumes" type="checkbox" /> Also delete its volumes and their data
     </label>
   ),
-  async run(form) {
-    await call("app-remove", { app, volumes: form.has("volumes") });
-    return `${app}: being removed`;
+  async run(form, consent) {
+    const answer = await call("app-remove", { app, volumes: form.has("volumes"), consent });
+    return withConsequences(`${app}: being removed`, answer);
   },
 });
 
@@ -87,7 +87,8 @@ export const drain = ({ name, tasks }: NodeInfo): Action => ({
   subject: name,
   question: `The node becomes unschedulable, and its ${count(tasks, "container")} will move to other nodes if possible.`,
   danger: true,
-  run: () => call("node-mode", { node: name, mode: "node_draining" }).then(() => `${name}: draining`),
+  run: async () =>
+    withConsequences(`${name}: draining`, await call("node-mode", { node: name, mode: "node_draining" })),
 });
 
 export const activate = ({ name }: NodeInfo): Action => ({

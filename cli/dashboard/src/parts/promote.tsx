@@ -11,7 +11,13 @@ import { type Promotion, promotionsOf } from "../model/promotion";
 import { type Action, ActionButton } from "./action";
 import { Facts, Failure } from "./basics";
 
-function Plan({ plan: { commit, current, changes, error, from_revision }, app }: { plan: PromotionPlan; app: string }) {
+function Plan({
+  plan: { commit, current, changes, error, from_revision, plan },
+  app,
+}: {
+  plan: PromotionPlan;
+  app: string;
+}) {
   return (
     <>
       <Facts
@@ -24,7 +30,10 @@ function Plan({ plan: { commit, current, changes, error, from_revision }, app }:
       {error ? (
         <p class="notice bad">{`The commit would be rejected: ${error}`}</p>
       ) : (
-        <input type="hidden" name="from_revision" value={from_revision} />
+        <>
+          <input type="hidden" name="from_revision" value={from_revision} />
+          <input type="hidden" name="plan" value={plan} />
+        </>
       )}
     </>
   );
@@ -81,7 +90,12 @@ const promote = (choices: Promotion[], sources: SourceInfo[]): Action => ({
     const choice = choices[Number(form.get("choice"))];
     const from_revision = Number(form.get("from_revision"));
     if (!choice || !from_revision) throw new Refused("a promotion needs a plan without errors", 0);
-    await call("source-promote", { ...choice, from_revision, approve: form.has("approve") });
+    await call("source-promote", {
+      ...choice,
+      from_revision,
+      plan: String(form.get("plan")),
+      approve: form.has("approve"),
+    });
     location.assign(href(["sources", choice.app]));
     return `${choice.app}: deploying revision ${from_revision} of ${choice.from_app}`;
   },
@@ -89,6 +103,6 @@ const promote = (choices: Promotion[], sources: SourceInfo[]): Action => ({
 
 export function PromoteButton({ app, sources }: { app: string; sources: SourceInfo[] }) {
   const lasting = sources.filter((source) => !previews.get().some((preview) => preview.app === source.app));
-  const choices = promotionsOf(app, lasting).filter((choice) => mayOperate(choice.app));
+  const choices = promotionsOf(app, lasting).filter((choice) => mayOperate(choice.app) && mayOperate(choice.from_app));
   return choices.length ? <ActionButton action={promote(choices, sources)} /> : null;
 }

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 // The rollback dialog. It shows the scheduler's plan, and the request names the revision of that plan.
 import { useState } from "preact/hooks";
-import { call } from "../link/api";
+import { call, consentTo, Refused } from "../link/api";
 import type { AppRollbackPlan, RevisionInfo } from "../link/messages";
 import { useAnswer } from "../link/poll";
 import { cluster, type Service } from "../model/cluster";
 import { moment } from "../model/format";
 import { commitText, failures } from "../model/history";
-import type { Action } from "./action";
+import { type Action, withConsequences } from "./action";
 import { Facts, Failure } from "./basics";
+import { Consequences } from "./consequences";
 import { Changes } from "./diff";
 
 const revisionText = ({ revision, time_unix_ms, user, commit, failed }: RevisionInfo) =>
@@ -16,12 +17,12 @@ const revisionText = ({ revision, time_unix_ms, user, commit, failed }: Revision
     .filter(Boolean)
     .join(", ");
 
-function Plan({ plan: { warnings, diff } }: { plan: AppRollbackPlan }) {
+function Plan({ plan }: { plan: AppRollbackPlan }) {
+  const { consequences, diff } = plan;
   return (
     <>
-      {warnings.map((text) => (
-        <p key={text} class="notice warn">{`Warning: ${text}.`}</p>
-      ))}
+      <input type="hidden" name="consent" value={JSON.stringify(consentTo(plan))} />
+      <Consequences list={consequences} />
       {diff && <Changes diff={diff} />}
     </>
   );
@@ -53,14 +54,14 @@ function ServiceChoice({ app, chosen, choose }: { app: string; chosen: string[];
 function Fields({ app, preselected, fixed }: { app: string; preselected: string[]; fixed: number }) {
   const [chosen, setChosen] = useState(fixed);
   const [services, setServices] = useState(preselected);
-  const [code_only, setCodeOnly] = useState(true);
+  const [code_only, setCodeOnly] = useState(false);
   // Not refreshed, so that the target cannot change while the user reads it.
   const history = useAnswer("app-history", { app }, Number.POSITIVE_INFINITY);
   const plan = useAnswer("app-rollback-plan", { app, services, to: chosen, code_only }, Number.POSITIVE_INFINITY);
   const to = chosen || plan.answer?.to;
   const revisions = history.answer?.revisions ?? [];
   const commits: [string, string][] = [
-    ["From", commitText(revisions[0]?.commit)],
+    ["From", commitText((revisions.find(({ serving }) => serving) ?? revisions[0])?.commit)],
     ["To", commitText(revisions.find(({ revision }) => revision === to)?.commit)],
   ];
   return (
@@ -87,7 +88,7 @@ function Fields({ app, preselected, fixed }: { app: string; preselected: string[
       <ServiceChoice app={app} chosen={services} choose={setServices} />
       <label class="check">
         <input name="code_only" type="checkbox" checked={code_only} onChange={() => setCodeOnly(!code_only)} />
-        {` Code only: keep the current secrets, variables, settings and ${services.length ? "volumes" : "databases"}`}
+        {" Code only: keep the other settings of the current Compose file"}
       </label>
       <Failure error={plan.error ?? history.error} />
       {plan.answer ? <Plan plan={plan.answer} /> : !plan.error && <p class="muted">Loading the changes…</p>}
@@ -99,13 +100,16 @@ const action = (subject: string, app: string, preselected: string[], fixed = 0):
   verb: "Roll back",
   subject,
   app,
-  question: "A rollback deploys an earlier revision again. It does not restore data.",
+  question: "A rollback restores an earlier Compose file and its images. Variables, secrets, databases and data stay.",
   fields: <Fields app={app} preselected={preselected} fixed={fixed} />,
   async run(form) {
     const to = fixed || Number(form.get("to"));
     const services = form.getAll("service").map(String);
-    const { changed, as_revision } = await call("rollback", { app, to, services, code_only: form.has("code_only") });
-    return `${services.join(", ") || app}: ${changed ? "rolling back to" : "already matches"} revision ${as_revision}`;
+    if (!form.has("consent")) throw new Refused("a rollback needs a plan without errors", 0);
+    const consent = JSON.parse(String(form.get("consent")));
+    const answer = await call("rollback", { app, to, services, code_only: form.has("code_only"), consent });
+    const result = `${answer.changed ? "rolling back to" : "already matches"} revision ${answer.as_revision}`;
+    return withConsequences(`${services.join(", ") || app}: ${result}`, answer);
   },
 });
 

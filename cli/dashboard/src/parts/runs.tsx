@@ -31,10 +31,13 @@ function Output({ text }: { text: string }) {
 }
 
 function Run({ app, run, outcome, current }: { app: string; run: SourceRun; outcome: string; current: number }) {
+  const serving = cluster.get()?.apps.find(({ name }) => name === app)?.commit?.id;
   const { commit, revision, time_unix_ms, error, log, promoted_from } = run;
   const isRunning = outcome === "running";
-  const isEarlier = outcome === "deployed" && revision < current;
+  const isServing = !isRunning && run.result !== "rejected" && commit?.id === serving;
+  const isEarlier = outcome === "deployed" && revision < current && !isServing;
   const facts = [
+    isServing && "serving",
     !isRunning && moment(time_unix_ms),
     revision && `revision ${revision}`,
     promoted_from && `promoted from ${promoted_from}`,

@@ -135,8 +135,9 @@ export const changeSource = (old: SourceSettings): Action => ({
   app: old.app,
   question: "This replaces all credentials, so enter the tokens, keys, CA certificate and registry login again.",
   fields: <Fields app={old.app} old={old} />,
-  async run(form) {
+  async run(form, consent) {
     await call("source-add", {
+      consent,
       settings: settingsOf(form, old.app, old),
       credentials: credentialsOf(form),
       replace: true,

@@ -141,7 +141,7 @@ export function App({ cluster, name, tab }: { cluster: Cluster; name: string; ta
         title={name}
         above={[["Apps", "#/"]]}
         state={ofApp(app, services)}
-        note={`revision ${app.revision}, ${ago(app.updated_unix_ms)}`}
+        note={`revision ${app.serving_revision || app.revision}, ${ago(app.updated_unix_ms)}`}
       >
         {seesNodes() && <SourceButtons app={name} />}
         {app.revision > (preview ? 2 : 1) && <ActionButton action={rollback(name)} />}

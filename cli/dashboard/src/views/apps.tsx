@@ -40,7 +40,7 @@ const COLUMNS: Column<Row>[] = [
     ),
   },
   { name: "Services", width: 6, look: "right wider", text: (a) => String(a.services) },
-  { name: "Revision", width: 6, look: "right wider", text: (a) => String(a.revision) },
+  { name: "Revision", width: 6, look: "right wider", text: (a) => String(a.serving_revision || a.revision) },
   {
     name: "Updated",
     width: 8,

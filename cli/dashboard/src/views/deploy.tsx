@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Uploads a Compose project. Only a draft that has passed a dry run can be deployed.
 import { useState } from "preact/hooks";
-import { call, type Issue, Refused, textOf } from "../link/api";
+import { call, consentTo, type Issue, Refused, textOf } from "../link/api";
 import type { DeployAnswer } from "../link/messages";
 import { cluster, lost } from "../model/cluster";
 import { sentence } from "../model/format";
@@ -10,6 +10,7 @@ import { composeFiles, type Files } from "../model/project";
 import { useValue, Value } from "../model/value";
 import { failureOf, tell } from "../parts/action";
 import { Head } from "../parts/basics";
+import { Consequences } from "../parts/consequences";
 import { ofChosen, ofDropped, type Taken } from "../parts/dropped";
 import { Editor } from "../parts/editor";
 import { Plan } from "../parts/plan";
@@ -60,7 +61,9 @@ function enter({ app, revision, changed }: DeployAnswer) {
   });
 }
 
-async function send(dry_run: boolean) {
+/** Deploys the PLAN that the user has seen. Without one, it makes a dry run. */
+async function send(plan?: DeployAnswer) {
+  const dry_run = !plan;
   const of = draft.get();
   const profiles = of.profiles.split(/[\s,]+/).filter(Boolean);
   const request = {
@@ -73,8 +76,9 @@ async function send(dry_run: boolean) {
   const say = (news: Outcome) => draft.get() === of && outcome.set({ of, ...news });
   say({ busy: dry_run ? "Checking…" : "Resolving images and deploying…" });
   try {
-    const answer = await call("deploy", { ...request, dry_run });
-    if (dry_run) say({ plan: answer, issues: answer.issues });
+    const answer = await call("deploy", { ...request, dry_run, consent: plan && consentTo(plan) });
+    const isConsequence = (issue: Issue) => answer.consequences.some(({ text }) => text === issue.text);
+    if (dry_run) say({ plan: answer, issues: answer.issues.filter((issue) => !isConsequence(issue)) });
     else enter(answer);
   } catch (error) {
     const issues = error instanceof Refused ? error.issues : [];
@@ -87,7 +91,7 @@ async function take(taken: Promise<Taken>) {
   try {
     const { files, folder } = await taken;
     draft.set({ ...draft.get(), files, folder: folder ?? draft.get().folder });
-    await send(true);
+    await send();
   } catch (error) {
     outcome.set({ of: draft.get(), failure: `Cannot load the files: ${(error as Error).message}.` });
   }
@@ -95,6 +99,8 @@ async function take(taken: Promise<Taken>) {
 
 /** Anywhere in the page. */
 export function dropProject(data: DataTransfer) {
+  // Files add to a draft only while it is shown. Otherwise they would get the name of another project.
+  if (!location.hash.startsWith("#/deploy")) forgetDraft();
   void take(ofDropped(draft.get().files, data));
   location.assign("#/deploy");
 }
@@ -156,6 +162,7 @@ function Steps({ now, said, go }: { now: Draft; said: Outcome; go(issue: Issue):
             {issue.text}
           </p>
         ))}
+        {said.plan && <Consequences list={said.plan.consequences} />}
         {said.plan && <Plan plan={said.plan} />}
       </div>
       <div class="buttons">
@@ -163,12 +170,12 @@ function Steps({ now, said, go }: { now: Draft; said: Outcome; go(issue: Issue):
           type="button"
           class={said.plan ? "button" : "button first"}
           aria-disabled={!ready}
-          onClick={() => ready && send(true)}
+          onClick={() => ready && send()}
         >
           Dry run
         </button>
         {said.plan && (
-          <button type="button" class="button first" disabled={!ready} onClick={() => send(false)}>
+          <button type="button" class="button first" disabled={!ready} onClick={() => send(said.plan)}>
             Deploy {said.plan.app}
           </button>
         )}

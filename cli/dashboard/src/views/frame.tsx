@@ -7,7 +7,7 @@ import { cluster, followCluster, lost } from "../model/cluster";
 import { moment, sentence } from "../model/format";
 import { place } from "../model/location";
 import { useValue } from "../model/value";
-import { Actions } from "../parts/action";
+import { Actions, forgetQuestion } from "../parts/action";
 import { Empty, Failure } from "../parts/basics";
 import { App } from "./app";
 import { Apps } from "./apps";
@@ -96,6 +96,7 @@ function useWholePage() {
       clearInterval(ages);
       over.abort();
       forgetDraft();
+      forgetQuestion();
     };
   }, []);
 }

@@ -40,7 +40,7 @@ function Revision({ app, info, previous, current, stats }: Props) {
         <div>
           <h3>
             {`Revision ${revision}`}{" "}
-            <small class="muted">{[cause, revision === current && "current"].filter(Boolean).join(", ")}</small>
+            <small class="muted">{[cause, info.serving && "current"].filter(Boolean).join(", ")}</small>
           </h3>
           <p class="muted">{`${time_unix_ms ? moment(time_unix_ms) : "Time unknown"}${user && ` by ${user}`}`}</p>
           {failed.length > 0 && <State of={{ tone: "bad", word: failures(failed) }} />}
@@ -62,7 +62,7 @@ function Revision({ app, info, previous, current, stats }: Props) {
           <button type="button" class="button" disabled={!previous} aria-expanded={open} onClick={() => setOpen(!open)}>
             Changes
           </button>
-          {revision !== current && <ActionButton action={rollbackTo(app, revision)} />}
+          {!(info.serving && revision === current) && <ActionButton action={rollbackTo(app, revision)} />}
         </div>
       </div>
       {open && previous && <Diff app={app} from={previous.revision} to={revision} />}

@@ -2,7 +2,7 @@
 // One Git source: its state, what keeps its commit from being deployed, and its deployments.
 import { useState } from "preact/hooks";
 import { call, type Question, Refused } from "../link/api";
-import type { SourceInfo, SourceRun } from "../link/messages";
+import type { Consequence, SourceInfo, SourceRun } from "../link/messages";
 import { useAnswer } from "../link/poll";
 import { mayOperate, previews } from "../link/session";
 import { ago, sentence } from "../model/format";
@@ -11,6 +11,7 @@ import { href } from "../model/location";
 import { isUnhealthy, ofSource } from "../model/status";
 import { type Action, ActionButton, failureOf, tell } from "../parts/action";
 import { Facts, Failure, Head } from "../parts/basics";
+import { Consequences } from "../parts/consequences";
 import { TextField } from "../parts/fields";
 import { PromoteButton } from "../parts/promote";
 import { Runs } from "../parts/runs";
@@ -21,8 +22,6 @@ import { Variables } from "./variables";
 
 // The states in which a sync has succeeded: the commit is written, and its rollout has not failed.
 const WRITTEN = ["current", "rolling-out", "degraded", "changed", "old-image"];
-// The states in which the app may no longer run the last commit that was written.
-const WITHDRAWN = ["rollout-failed", "changed"];
 
 async function syncAndReport(request: Question<"source-sync">) {
   const { app, state, detail, last, app_revision, attempted } = await call("source-sync", request);
@@ -48,10 +47,11 @@ const redeploy = (app: string): Action => ({
   run: async () => deployInBackground({ app, redeploy: true }),
 });
 
-const approve = (app: string, commit: string): Action => ({
+const approve = (app: string, commit: string, consequences: Consequence[]): Action => ({
   verb: "Approve",
   subject: `commit ${commit.slice(0, 12)}`,
-  question: "The commit is deployed with all the access that it asks for. Review it first.",
+  question: "The commit is deployed with all of the following. Review it first.",
+  fields: <Consequences list={consequences.filter(({ refused }) => refused)} />,
   danger: true,
   run: async () => deployInBackground({ app, approve: commit }),
 });
@@ -84,19 +84,20 @@ const remove = (app: string): Action => ({
   app,
   question: "The app keeps running, but gets no new commits. The source's credentials and logs are deleted.",
   danger: true,
-  async run() {
-    await call("source-change", { app, action: "remove" });
+  async run(_, consent) {
+    await call("source-change", { app, action: "remove", consent });
     location.assign("#/sources");
     return `${app}: removed the source`;
   },
 });
 
 function Obstacles({ app, run }: { app: string; run: SourceRun }) {
-  const { commit, error, errors, missing_variables, needs_approval } = run;
+  const { commit, error, errors, missing_variables, needs_approval, consequences } = run;
   const reasons = errors.length ? errors : [error];
   const listsAll = missing_variables.every((name) => reasons.join().includes(name)); // a long reason is truncated
   const lines = [
     ...reasons,
+    ...consequences.filter(({ refused }) => !refused).map(({ text }) => text),
     !listsAll ? `Missing variables: ${missing_variables.join(", ")}` : "",
     needs_approval ? "An administrator must approve the access that this commit asks for." : "",
   ];
@@ -105,7 +106,7 @@ function Obstacles({ app, run }: { app: string; run: SourceRun }) {
       <h2 id="obstacles">{`Commit ${commit?.id.slice(0, 12)} was rejected`}</h2>
       <Sentences tone="bad" lines={lines.filter(Boolean)}>
         {missing_variables.length > 0 && <ActionButton action={setMissing(app, missing_variables)} first />}
-        {needs_approval && commit && <ActionButton action={approve(app, commit.id)} />}
+        {needs_approval && commit && <ActionButton action={approve(app, commit.id, consequences)} />}
       </Sentences>
     </section>
   );
@@ -190,7 +191,7 @@ export function OneSource({ app }: { app: string }) {
         <ActionButton action={change(app, state === "paused" ? "Resume" : "Pause")} />
       </Head>
       <Failure error={error} old />
-      {deployed?.id && !WITHDRAWN.includes(state) && <p>{`Last deployed commit: ${commitText(deployed)}`}</p>}
+      {deployed?.id && <p>{`Serving commit:  ${commitText(deployed)}`}</p>}
       <Detail source={source} />
       {mayOperate(app) && <Runs app={app} news={`${last?.time_unix_ms} ${state}`} isBusy={state === "deploying"} />}
       {!app_revision && (

@@ -15,7 +15,7 @@ const COLUMNS: Column<SourceInfo>[] = [
   { name: "App", text: (s) => s.app, cell: (s) => <a href={href(["sources", s.app])}>{s.app}</a> },
   { name: "Status", width: 10, text: (s) => s.state, cell: (s) => <State of={ofSource(s.state)} /> },
   { name: "Repository", look: "mono wider", text: (s) => s.settings?.url ?? "" },
-  { name: "Deployed commit", look: "wide", text: (s) => commitText(s.deployed) },
+  { name: "Serving commit", look: "wide", text: (s) => commitText(s.deployed) },
   {
     name: "Checked",
     width: 8,

@@ -14,7 +14,7 @@ const revoke = ({ name }: UserInfo): Action => ({
   subject: name,
   question:
     "All certificates, tokens and sessions of this user stop working. Orlop cannot revoke SSH keys, accounts on the " +
-    "nodes or the Git server, or secrets that the user has seen.",
+    "nodes or the Git server, or secrets that the user has seen. A person who matches a sign-in rule can sign in again.",
   danger: true,
   async run() {
     const { revoked_count, given_count, unowned_tokens } = await call("user-revoke", { name });
