@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "consent.h"
+#include "cli/core/consent.h"
 #include "failover.h"
 #include "proto/base/buf.h"
 #include "proto/base/clock.h"

@@ -4,7 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "consent.h"
+#include "cli/core/consent.h"
 #include "proto/base/mem.h"
 
 void dry_run_print(const char *kind, const char *name, const char *fmt, ...) {

@@ -135,7 +135,7 @@ must_use int compose_profiles(const struct compose_project *p, struct strv *ret)
 must_use int compose_services(const struct compose_project *p, struct strv *ret);
 /* Lists the services excluded by profiles or by selection. */
 must_use int compose_inactive(const struct compose_project *p, struct strv *ret);
-/* Sets TO->origins for the services of TO->app, which is P's manifest, with memory from A. Skips those that have one. */
+/* Sets TO->origins for the services of TO->app, which is P's manifest, with memory from A. */
 must_use int compose_origins(struct compose_project *p, struct arena *a,
                              Orlop__AppApplyRequest *to);
 /* Lists the services with network priorities, whose network order is significant. -ENOMEM. */

@@ -113,6 +113,7 @@ static void add_configs(struct origins *x, Orlop__Origin *to, const Orlop__Servi
 static void add_service(struct origins *x, const Orlop__Service *def, const struct cf_node *n) {
     Orlop__ServiceOrigin *m = NEW(&x->m, service_origin);
     Orlop__Origin *o = m->origin = NEW(&x->m, origin);
+    if (def->origin) *o = *def->origin; /* `up --no-recreate` has kept all but the count */
     const struct cf_node *count = cf_get(cf_get(n, "deploy"), "replicas");
     if (!count) count = cf_get(n, "scale");
 
@@ -120,13 +121,15 @@ static void add_service(struct origins *x, const Orlop__Service *def, const stru
     m->keep_replicas = !count;
     o->has_replicas = count != NULL;
     o->replicas = count ? (uint32_t) count->u : 0;
+    CF_M_ADD(&x->m, x->list, x->n, m);
+    if (def->origin) return;
+
     o->built = cf_get(n, "build") != NULL;
     add_environment(x, o, cf_get(n, "environment"));
     add_setting(x, o, "", "command", cf_get(n, "command"));
     add_setting(x, o, "", "entrypoint", cf_get(n, "entrypoint"));
     add_setting(x, o, "", "healthcheck", cf_get(cf_get(n, "healthcheck"), "test"));
     add_configs(x, o, def);
-    CF_M_ADD(&x->m, x->list, x->n, m);
 }
 
 /* A worker often runs the image that another service builds. */
@@ -154,7 +157,7 @@ static void list_origins(struct compose_project *c, void *arg) {
 
     for (size_t i = 0; i < app->n_services; i++) {
         const struct cf_node *n = cf_get(services, app->services[i]->name);
-        if (!n || app->services[i]->origin) continue;
+        if (!n) continue;
         defs[x->n] = app->services[i];
         add_service(x, app->services[i], n);
     }

@@ -4,10 +4,9 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/param.h>
 #include <unistd.h>
 
-#include "cli/client/consent.h"
+#include "consent.h"
 #include "duration.h"
 #include "mode.h"
 #include "output_style.h"
@@ -274,7 +273,7 @@ static int check_app_operands(const struct cli *cli, const struct usage *u,
     if (!first || !str_starts(first, "APP") || first[3] == '|' || str_starts(first, "APP] ["))
         return 0;
 
-    const int n = str_starts(first, "APP...") ? args->n : MIN(args->n, 1);
+    const int n = str_starts(first, "APP...") || !args->n ? args->n : 1;
     int r = 0;
     for (int i = 0; !r && i < n; i++) r = project_check_operand(cli, args->operands[i]);
     return r;

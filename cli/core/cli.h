@@ -47,7 +47,7 @@ struct cli {
     const char *tenant;              /* the tenant that an administrator acts for; NULL: none */
     struct paths paths;              /* valid after cli_paths() */
     struct project_flags project;
-    struct strv allow;               /* --allow: cli/client/consent.h */
+    struct strv allow;               /* --allow: cli/core/consent.h */
     struct compose_frozen *held;     /* the files that are kept between loads; may be NULL */
     struct Orlop__Commit *commit;    /* in a source's worker: what it deploys; otherwise NULL */
     struct build_reuse *build_reuse; /* likewise */

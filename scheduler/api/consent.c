@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "proto/base/mem.h"
 #include "proto/validate/check.h"
 #include "scheduler/state/apply/apply.h"
 #include "scheduler/state/consequences/consequences.h"
@@ -31,7 +32,10 @@ static int send_list(struct bus_stream *stream, const struct consequences *list,
                      const ProtobufCMessageDescriptor *desc, struct err *why) {
     ProtobufCMessage *m = pb_new_untyped(list->arena, desc);
     if (m) consent_fill_response(m, list);
-    const int r = list->arena->exhausted ? -ENOMEM : bus_send_pb(stream, m);
+
+    size_t len;
+    auto_free uint8_t *encoded = list->arena->exhausted ? NULL : pb_pack(m, &len);
+    const int r = encoded ? bus_send(stream, encoded, len) : -ENOMEM;
     return r < 0 ? err_set(why, r, "cannot send the response") : 0;
 }
 

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "cli/client/client.h"
-#include "cli/client/consent.h"
+#include "cli/core/consent.h"
 #include "cli/client/stored_variables.h"
 #include "cli/compose/pre_start.h"
 #include "cli/core/mode.h"

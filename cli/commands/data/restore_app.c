@@ -5,8 +5,8 @@
 #include <unistd.h>
 
 #include "app_revisions.h"
-#include "cli/client/consent.h"
 #include "cli/client/hint.h"
+#include "cli/core/consent.h"
 #include "cli/core/project.h"
 #include "cli/operations/up/app_changes.h"
 #include "cli/operations/up/swap_follow.h"
@@ -100,11 +100,13 @@ static int prepare_source_snapshot(struct app_restore *x) {
 
 /* --- the plan -------------------------------------------------------------------------------- */
 
-static bool needs_confirmation(const struct restore_app *how, const Orlop__SnapRollbackPlan *plan) {
-    if (how->dry_run || how->yes) return false;
-    /* Without a terminal, the prompt fails and names --yes. */
-    if (how->keep && !plan->replaces_nothing && (!*plan->keep_as || *plan->keep_risk)) return true;
-    return isatty(STDIN_FILENO);
+static bool may_lose_current_data(const struct restore_app *how,
+                                  const Orlop__SnapRollbackPlan *plan) {
+    return how->keep && !plan->replaces_nothing && (!*plan->keep_as || *plan->keep_risk);
+}
+
+static bool needs_confirmation(const struct restore_app *how) {
+    return !how->dry_run && !how->yes && isatty(STDIN_FILENO);
 }
 
 static void print_whether_old_data_is_kept(FILE *out, const struct app_restore *x,
@@ -148,7 +150,7 @@ static void print_plan(const struct app_restore *x, const Orlop__SnapRollbackPla
                 render_printable(services));
     /* In the other cases, swap_follow prints the notes. */
     for (size_t i = 0;
-         (how->dry_run || how->detach || needs_confirmation(how, plan)) && i < plan->n_notes; i++)
+         (how->dry_run || how->detach || needs_confirmation(how)) && i < plan->n_notes; i++)
         fprintf(out, "%s: %s\n", app, render_printable(plan->notes[i]));
     if (how->dry_run && how->path && !how->backup && !plan->path_checked)
         fprintf(out, "%s: warning: could not check that the source has this path\n", app);
@@ -206,10 +208,10 @@ static int show_and_confirm_plan(struct app_restore *x) {
     if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
     print_plan(x, plan);
     if (x->how->keep) q->keep_as = plan->keep_as;
-    q->keep_optional = *q->keep_as && *plan->keep_risk;
+    q->keep_optional = may_lose_current_data(x->how, plan);
 
     /* Without a question here, the write is refused for such consequences, and says how to allow them. */
-    const bool asks = needs_confirmation(x->how, plan);
+    const bool asks = needs_confirmation(x->how);
     const bool is_refused = (asks || x->how->dry_run) &&
                             consent_print_refused(plan->consequences, plan->n_consequences);
     if (is_refused && x->how->dry_run) {
@@ -222,6 +224,7 @@ static int show_and_confirm_plan(struct app_restore *x) {
     if (r) return r;
     replace_used_snapshot_name(x);
     consent_grant(plan->consequences, plan->n_consequences, plan->plan);
+    if (q->keep_optional) consent_allow_kind(CONSEQUENCE_DATA_LOSS); /* the plan has said so */
     return 0;
 }
 

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "cli/client/consent.h"
+#include "cli/core/consent.h"
 #include "cli/core/cli.h"
 #include "proto/base/mem.h"
 #include "proto/validate/source_settings.h"

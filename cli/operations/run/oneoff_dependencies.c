@@ -81,8 +81,7 @@ static int apply_services(struct client *c, Orlop__AppApplyRequest q,
 }
 
 int oneoff_dependencies_deploy(struct client *c, const struct oneoff *o,
-                               struct compose_project *project, Orlop__App *app,
-                               struct arena *a) {
+                               struct compose_project *project, Orlop__App *app, struct arena *a) {
     const Orlop__AppStatusAnswer *status;
     int r = fetch_status(c, app->name, a, &status);
     if (r) return r;

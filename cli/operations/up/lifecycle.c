@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/client/consent.h"
+#include "cli/core/consent.h"
 #include "cli/client/dry_run.h"
 #include "cli/client/open.h"
 #include "cli/client/stored_variables.h"

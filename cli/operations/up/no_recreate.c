@@ -52,8 +52,9 @@ static void keep_old_service_definition(Orlop__App *app, size_t index, const Orl
     const Orlop__Service *s = app->services[index];
     Orlop__Service *was = up_find_service(old, s->name, strlen(s->name));
     if (!was) return;
-    unhashed_copy(UNHASHED_COUNT | UNHASHED_SCHEDULE | UNHASHED_ROUTING | UNHASHED_PULL_POLICY, s,
-                  was);
+    unhashed_copy(UNHASHED_COUNT | UNHASHED_SCHEDULE | UNHASHED_ROUTING | UNHASHED_SNAPSHOTS |
+                      UNHASHED_PULL_POLICY,
+                  s, was);
     app->services[index] = was;
     keep_old_secrets_and_configs(app, old, was, a);
     keep_old_networks_and_volumes(app, old, was, a);

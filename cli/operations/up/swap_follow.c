@@ -89,15 +89,18 @@ static uint32_t seconds_left(const struct swap_watch *w) {
 
 static int await_services(const struct swap_watch *w, const Orlop__Swap *m) {
     bool is_move = m->kind == ORLOP__SWAP__KIND__MOVE, of_all = !m->n_only;
-    int r = deploy_follow(w->client, &(struct deploy){.app = w->app,
-                                                      .only = is_move  ? m->only
-                                                              : of_all ? NULL
-                                                                       : m->services,
-                                                      .n_only = is_move  ? m->n_only
-                                                                : of_all ? 0
-                                                                         : m->n_services,
-                                                      .timeout_s = seconds_left(w),
-                                                      .starts = true});
+    int r = deploy_follow(
+        w->client,
+        &(struct deploy){.app = w->app,
+                         .only = is_move  ? m->only
+                                 : of_all ? NULL
+                                          : m->services,
+                         .n_only = is_move  ? m->n_only
+                                   : of_all ? 0
+                                            : m->n_services,
+                         .timeout_s = seconds_left(w),
+                         .starts = true,
+                         .may_stay_stopped = {.v = m->left_stopped, .n = m->n_left_stopped}});
     if (r == EXIT_DEPLOYMENT && !m->back && !m->failover && m->kind != ORLOP__SWAP__KIND__CLONE)
         fprintf(stderr,
                 "%s: its previous files are kept until it runs; 'orlop restore %s --undo' "

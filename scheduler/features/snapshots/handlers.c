@@ -117,9 +117,9 @@ static int plan_rollback(struct arena *a, const struct state *s, const Orlop__Sn
                                        r->binds ? ROLLBACK_BINDS_OVERWRITE : ROLLBACK_BINDS_LEAVE};
     int e = rollback_plan_with(a, s, m, &o, ret, why);
     ret->consent = r->consent;
+    if (e == 0) ret->swap->keep_optional = r->keep_optional;
     if (e < 0 || !*r->keep_as) return e;
     ret->swap->keep_as = r->keep_as;
-    ret->swap->keep_optional = r->keep_optional;
     return check_pre_restore_snapshot_name(s, m->app, r->keep_as, why);
 }
 

@@ -57,10 +57,17 @@ static void compare_mount(const struct manifest_change *c, const Orlop__Service 
         noun_of(m), name, noun_of(successor), data_mount_name(c->after, successor), m->target);
 }
 
+/* Correcting the mounts of a service that has never worked leaves nothing behind. */
+static bool has_been_ready(const struct service *svc) {
+    list_each_entry (const struct task, t, &svc->tasks, service_link)
+        if (t->ready_ms) return true;
+    return svc->has_worked;
+}
+
 void consequences__moved_data(const struct manifest_change *c, const Orlop__Service *next) {
     const struct spec_service *now = spec_find(c->before, next->name);
     const struct service *svc = map_get(&c->app->services, next->name);
-    if (!now || !svc || !svc->has_worked) return;
+    if (!now || !svc || !has_been_ready(svc)) return;
 
     for (size_t i = 0; i < now->def->n_mounts; i++) {
         const Orlop__Mount *m = now->def->mounts[i];

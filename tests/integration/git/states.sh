@@ -161,7 +161,7 @@ case_waits_for_the_image_from_ci() {
     expect_output 3 "rejected: .*not of ${commit:0:7}" orlop source sync late
 
     echo "-- a source that does not wait says what it runs, and pulls again"
-    expect_code 0 add late --replace --every 1s --status gitea --status-token "$test_dir/token"
+    expect_code 0 add late --replace --wait-for-images 0 --every 1s --status gitea --status-token "$test_dir/token"
     push "CI skips this one"
     local skipped=$commit
     eventually "^old-image $commit" field late '.state + " " + .deployed.id'

@@ -105,7 +105,12 @@ static void test_precedence(void **) {
     assert_string_equal(value_of("REF"), "named-$b 'x'\n");
 
     struct compose_options shell = named;
+    shell.environ = (char *[]){"A=named", NULL};
+    assert_int_equal(load(shell, yaml, dotenv, values), 0);
     shell.environ = (char *[]){"A=shell", NULL};
+    assert_int_equal(load(shell, yaml, dotenv, values), -EINVAL);
+    assert_non_null(strstr(issues(), "variable A is set in your shell"));
+    shell.shell_overrides = true;
     assert_int_equal(load(shell, yaml, dotenv, values), 0);
     assert_string_equal(value_of("A"), "shell");
 }

@@ -65,6 +65,7 @@ orlop_unit_test(test_admission SOURCES api/test_admission.c LIBS orlop_scheduler
 target_link_options(test_admission PRIVATE -Wl,--wrap=bus_stream_accept,--wrap=bus_send,--wrap=bus_end,--wrap=bus_fail)
 set_source_files_properties(api/test_admission.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
 orlop_unit_test(test_caller SOURCES api/test_caller.c LIBS orlop_scheduler)
+orlop_unit_test(test_consequences SOURCES api/test_consequences.c LIBS orlop_scheduler)
 orlop_unit_test(test_many SOURCES session/test_many.c LIBS orlop_test_state orlop_scheduler)
 orlop_unit_test(test_canary_verdict SOURCES features/canary/test_canary_verdict.c LIBS orlop_scheduler)
 orlop_unit_test(test_canary_reports SOURCES features/canary/test_canary_reports.c LIBS orlop_scheduler_testlib)

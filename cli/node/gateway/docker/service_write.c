@@ -215,6 +215,7 @@ static void apply_previous_spec(struct call *c) {
     q.services = &service;
     q.n_services = 1;
     q.to = s->previous->revision;
+    q.all = true; /* Docker returns to the whole previous specification */
     q.revision = d->before->of->revision;
     call_request(c, ORLOP__HISTORY_METHOD__APP_ROLLBACK, &q, &d->applied);
     call_then(c, respond_applied);

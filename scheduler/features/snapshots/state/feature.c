@@ -112,6 +112,13 @@ static void list_snapshot_consequences(const struct state *s, Orlop__Entry__What
             s, NULL, state_node(s, ((const Orlop__NodeRemoveRequest *) request)->node), list);
 
     const Orlop__SwapBeginRequest *r = what == ORLOP__ENTRY__WHAT_SWAP_BEGIN ? request : NULL;
+    if (r && r->swap && r->swap->keep_optional)
+        consequence_add(list, CONSEQUENCE_DATA_LOSS, tenant_bare(r->swap->app),
+                        "make room for it, or discard it with --no-snapshot",
+                        "the restore overwrites the current data of %s, and may be unable to keep "
+                        "it as a snapshot",
+                        tenant_bare(r->swap->app));
+
     const bool restores = r && r->manifest && r->swap->kind == ORLOP__SWAP__KIND__ROLLBACK;
     const struct app *a = restores ? state_app(s, r->swap->app) : NULL;
     if (a && !a->removing)

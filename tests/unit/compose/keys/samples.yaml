@@ -94,7 +94,7 @@ secrets: {s: {environment: VARIABLE}}
 configs: {file: {file: a.env}}
 ---
 services:
-  released: {image: x, x-orlop: {route: c.test, canary: {share: 20%, duration: 7m}, log_retention: 3d}}
+  released: {image: x, x-orlop: {route: c.test, canary: {share: 20%, duration: 7m, min_requests: 5}, log_retention: 3d}}
   moved: {image: x, x-orlop: {route: {host: b.test, redirect: {to: "https://a.test", keep_path: false, permanent: true}}}}
   private: {image: x, x-orlop: {route: {host: d.test, basic_auth: {secret: s}}}}
   options:

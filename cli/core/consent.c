@@ -5,9 +5,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "cli/core/cli.h"
-#include "cli/output/prompt.h"
-#include "cli/output/render.h"
+#include "cli.h"
+#include "proto/base/buf.h"
 #include "proto/base/mem.h"
 #include "proto/validate/source_settings.h"
 
@@ -53,20 +52,24 @@ void consent_forget_plan(void) {
 
 /* --- output ---------------------------------------------------------------------------------- */
 
+static void print_item(const char *label, const Orlop__Consequence *m) {
+    auto_free char *line =
+        need(mem_printf("%s: %s%s%s", label, m->text, *m->remedy ? "; " : "", m->remedy));
+    str_make_printable(line, "");
+    fprintf(stderr, "orlop: %s\n", line);
+}
+
 void consent_print_reports(Orlop__Consequence *const *v, size_t n) {
     for (size_t i = 0; i < n; i++) {
         if (v[i]->refused || strv_has(&printed, v[i]->text)) continue;
         ensure(strv_add(&printed, v[i]->text) == 0);
-        render_message("orlop: warning: %s%s%s", v[i]->text, *v[i]->remedy ? "; " : "",
-                       v[i]->remedy);
+        print_item("warning", v[i]);
     }
 }
 
 bool consent_print_refused(Orlop__Consequence *const *v, size_t n) {
     for (size_t i = 0; i < n; i++)
-        if (v[i]->refused)
-            render_message("orlop: %s: %s%s%s", v[i]->kind, v[i]->text, *v[i]->remedy ? "; " : "",
-                           v[i]->remedy);
+        if (v[i]->refused) print_item(v[i]->kind, v[i]);
     return consequences_find_refused(v, n) != NULL;
 }
 
@@ -82,12 +85,13 @@ int consent_explain_refusal(Orlop__Consequence *const *v, size_t n, struct err *
         auto_free char *allow = allow_of(v[i]);
         if (!v[i]->refused || strv_has(&options, allow)) continue;
         ensure(strv_add(&options, allow) == 0);
+        str_make_printable(allow, "");
         buf_printf(&text, " --allow %s", allow);
     }
 
     /* An error is too short for many options. */
     const bool fits = text.len < ERR_TEXT_MAX / 2;
-    if (!fits) render_message(" %s", buf_str(&text));
+    if (!fits) fprintf(stderr, " %s\n", buf_str(&text));
     (void) err_say(err, -ECANCELED, "nothing was changed; to accept this, add%s",
                    fits ? buf_str(&text) : " the options above");
     buf_fini(&text);
@@ -97,13 +101,13 @@ int consent_explain_refusal(Orlop__Consequence *const *v, size_t n, struct err *
 /* --- refusals -------------------------------------------------------------------------------- */
 
 static bool user_accepts(void) {
-    auto_free char *line = NULL;
+    char line[64];
     if (approval_observer || !isatty(STDIN_FILENO) || !isatty(STDERR_FILENO)) return false;
 
     /* A process in the background would be stopped by the question. */
     if (tcgetpgrp(STDIN_FILENO) != getpgrp()) return false;
-    return prompt_line("Continue? [y/N] ", false, "--allow", &line) == 0 && line &&
-           (*line == 'y' || *line == 'Y');
+    fputs("Continue? [y/N] ", stderr);
+    return read(STDIN_FILENO, line, sizeof line) > 0 && (*line == 'y' || *line == 'Y');
 }
 
 int consent_handle_failure(const Orlop__Consequences *m, struct err *err) {

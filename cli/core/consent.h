@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /* The client's side of consequences (proto/model/consequence.h): what this process allows, and how it shows and confirms the
- * rest. client.c applies it to every request that has a field `consent`, so a command needs no code of its own. */
-#ifndef ORLOP_CLI_CLIENT_CONSENT_H
-#define ORLOP_CLI_CLIENT_CONSENT_H
+ * rest. client/client.c applies it to every request that has a field `consent`, so a command needs no code of its own. */
+#ifndef ORLOP_CLI_CORE_CONSENT_H
+#define ORLOP_CLI_CORE_CONSENT_H
 
 #include "proto/model/consequence.h"
 
