@@ -1,5 +1,5 @@
 # Sourced after cluster.sh by the tests of the tutorial. Starts Pebble, Gitea, a registry mirror and an S3 server in place of the
-# public services, and changes into the reader's repository. Both Postgres tags name the tests' one image.
+# public services, and changes into the reader's repository. Both Postgres tags have the tests' one version.
 # shellcheck shell=bash disable=SC2154,SC2034 # variables are shared with the other libraries
 # shellcheck source=tests/lib/gitea.sh
 . "$test_root/tests/lib/gitea.sh"
@@ -8,7 +8,7 @@
 # shellcheck source=tests/lib/s3.sh
 . "$test_root/tests/lib/s3.sh"
 s3_require
-for tool in buildah restic; do command -v $tool >/dev/null || { echo "SKIP: needs $tool"; exit 77; }; done
+for tool in buildah restic umoci; do command -v $tool >/dev/null || { echo "SKIP: needs $tool"; exit 77; }; done
 # shellcheck source=tests/lib/routes.sh
 . "$test_root/tests/lib/routes.sh"
 # shellcheck source=tests/lib/page.sh
@@ -27,7 +27,11 @@ ip link show lan >/dev/null 2>&1 || lan_make
 acme_start 7776000
 registry_start registry 5000
 helpers+=("$(<"$test_dir/registry/pid")")
-for tag in 17 18; do registry_put registry 5000 "oci-archive:$images/postgres.tar" library/postgres:$tag; done
+# As in the official image, 18 has its volume and its data at other paths.
+expect_code 0 skopeo copy -q --insecure-policy "oci-archive:$images/postgres.tar" "oci:$test_dir/postgres:17"
+expect_code 0 umoci config --image "$test_dir/postgres:17" --tag 18 --clear config.volume --config.volume /var/lib/postgresql \
+    --config.env PGDATA=/var/lib/postgresql/18/docker
+for tag in 17 18; do registry_put registry 5000 "oci:$test_dir/postgres:$tag" library/postgres:$tag; done
 registry_put registry 5000 "oci-archive:$images/webapp.tar" library/webapp:1
 s3_start "$(address 254)"
 helpers+=("$S3_PID")

@@ -111,7 +111,7 @@ docker-compose events --json --since 1h --until 0s db >told
 expect "events" "create start kill die stop" "$(grep -o '"action":"[a-z]*"' told | cut -d '"' -f 4 | head -n 5 | xargs)"
 expect_match "what an event has" '"action":"kill","attributes":\{"image":"busybox","name":"ci-db-1","signal":"9"\}' "$(cat told)"
 
-{ orlop up -d && orlop scale web=2 && orlop up -d && orlop stop web; } 2>/dev/null || fail "up, scale, up, stop"
+{ orlop up -d && orlop scale web=2 && orlop up -d --scale web=1 && orlop stop web; } 2>/dev/null || fail "up, scale, up, stop"
 second_is_gone() { ! orlop up --dry-run 2>&1 | grep -q ci-web-2; } # `up -d` does not wait for what leaves
 wait_until 30 second_is_gone || fail "the second replica stays"
 expect "dry run of what is stopped" " DRY-RUN MODE -  Container ci-web-1  Started on $on
@@ -143,9 +143,9 @@ expect "another order" "$first" "$(orlop -f order.yaml ps -q web)"
 expect_code 0 orlop -f order.yaml down
 expect "history, by the app's name" "1 2" "$(cd / && orlop app history ci -q | sort -n | head -n 2 | xargs)"
 expect_match "history of what is at hand" '"changes":"web' "$(orlop app history --format json | tr -d ' \n')"
-(cd / && orlop app rollback ci) 2>rolled || fail "rollback, by the app's name: $(cat rolled)"
+(cd / && orlop app rollback ci --all) 2>rolled || fail "rollback, by the app's name: $(cat rolled)"
 expect_match "rollback" "^ci: revision [0-9]+ restores revision" "$(cat rolled)"
-orlop app rollback web --to "$(orlop app history -q | sed -n 2p)" 2>rolled || fail "rollback of a service: $(cat rolled)"
+orlop app rollback web --all --to "$(orlop app history -q | sed -n 2p)" 2>rolled || fail "rollback of a service: $(cat rolled)"
 expect_match "rollback of a service" "^ci: revision [0-9]+ restores revision" "$(cat rolled)"
 expect_code 5 orlop app rollback nobody
 

@@ -26,8 +26,8 @@ expect_code 0 orlop run --rm -T web test ! -e /out/runs </dev/null
 expect_code 0 orlop up --no-deps web
 expect_code 0 orlop up other
 [[ $out != *orphan* ]] || fail "a step is taken for an orphan: $out"
-expect_code 0 orlop up --scale web=2
-expect_code 0 orlop up
+expect_code 0 orlop up --scale web=2 --allow second-writer:web
+expect_code 0 orlop up --scale web=1
 expect_code 0 orlop restart web
 expect "runs of one release" 1 "$(runs)"
 expect_code 0 orlop up --force-recreate web

@@ -112,7 +112,7 @@ case_rolled_back_release() {
     deploy back
     export WEB=2
     expect_code 0 orlop up
-    expect_code 0 orlop app rollback back
+    expect_code 0 orlop app rollback back --all
     expect_output 0 "^web 1 key1" show
 }
 run_cases "$@"

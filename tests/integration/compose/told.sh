@@ -146,7 +146,7 @@ expect_code 6 orlop -f bad.yaml up
 expect_match "up" "service migrate of mig failed: .*exited with code 3" "$out"
 expect_code 0 orlop -f good.yaml up
 expect_code 5 orlop app rollback mig # the only other revision has failed
-expect_code 6 orlop app rollback mig --to 2
+expect_code 6 orlop app rollback mig --all --to 2
 expect_match "rollback" "service migrate of mig failed: .*exited with code 3" "$out"
 expect_code 0 orlop -p mig restart # it runs the accepted migration
 expect_code 1 orlop compose -f bad.yaml up -d

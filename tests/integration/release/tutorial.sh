@@ -14,8 +14,9 @@ lose_orders() {
     expect_code 0 on 1 orlop backup run
     expect_code 0 sql 'DELETE FROM orders; CREATE TABLE newer AS SELECT 1'
 }
-# The tests' image keeps its data in the directory of Postgres 17, so the mount's target stays.
-push_postgres_18() { sed -i 's/postgres:17/postgres:18/; s/\bdata:/data18:/' compose.yaml && push "Postgres 18"; }
+push_postgres_18() {
+    sed -i 's/postgres:17/postgres:18/; s/\bdata:/data18:/; s,/postgresql/data,/postgresql,' compose.yaml && push "Postgres 18"
+}
 push_to_staging() {
     edit_app "$1" && push "$1"
     expect_code 0 on 1 orlop source sync staging --wait

@@ -112,15 +112,15 @@ canary_after() {
     on 1 orlop canary ls --format json | jq -r 'map(select(.service == "sticky") | "\(.counts.old_requests) \(.state)")[0] // "decided"'
 }
 
-case_sticky_canary_waits_for_a_new_client() {
+case_sticky_canary_waits_for_new_clients() {
     expect_code 0 on 1 env V=1 orlop up sticky
     has_cookie() { request sticky "" -c jar && grep -q orlop_ jar; }
     wait_until 60 has_cookie || fail "no cookie"
     expect_code 0 on 1 env V=2 orlop up -d sticky
     eventually "^[0-9]{3,} serving" canary_after -b jar
     expect_code 0 on 1 env V=2 STAGE=1s orlop up -d sticky
-    eventually "waiting for a new client|decided" canary_after -b jar
-    expect_output 0 "waiting for a new client" canary_after -b jar
+    eventually "waiting for 20 requests from new clients|decided" canary_after -b jar
+    expect_output 0 "waiting for 20 requests from new clients" canary_after -b jar
     eventually decided canary_after
     expect_output 0 "promoted: the canary returned 5xx for 0 of [1-9]" on 1 orlop events --since 1h --no-follow
     expect_code 0 on 1 env V=2 STAGE=1s orlop up sticky # waits for the acceptance

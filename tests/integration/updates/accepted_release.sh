@@ -26,10 +26,10 @@ services:
 volumes: {db: {}}
 secrets: {release: {file: release}}
 YAML
-# deploy CODE RELEASE [SCHEMA]
+# deploy CODE RELEASE [SCHEMA]: releases differ in a secret, so only `--all` rolls them back. Each case returns to the first value.
 deploy() {
     echo "release $2" >release
-    SCHEMA=${3:-1} expect_code "$1" orlop up
+    SCHEMA=${3:-1} expect_code "$1" orlop up --allow old-credential:release
 }
 web_has() { expect_output 0 "^release $1$" orlop -p "${2:-shop}" exec -T web cat /run/secrets/release </dev/null; }
 job_has() {
@@ -52,7 +52,7 @@ case_rejected_release() {
     web_has one copy
     deploy 0 three
     job_has three
-    expect_code 0 orlop restore shop --from nightly
+    expect_code 0 orlop restore shop --from nightly --allow old-credential:release
     web_has one
     job_has one
     expect_output 0 "restore: " orlop app history
@@ -101,10 +101,10 @@ case_renamed_service() {
 case_rollback_past_migration() {
     deploy 0 one
     deploy 0 four 2
-    expect_output 0 "shop-web-1 +Recreated" orlop app rollback --dry-run
-    expect_match "the dry run's warning" "earlier value of secret release" "$out"
+    expect_output 0 "shop-web-1 +Recreated" orlop app rollback --all --dry-run
+    expect_match "the dry run's warning" "secret release gets an earlier value" "$out"
     web_has four
-    expect_output 0 "migrate: it failed when repeated" orlop app rollback
+    expect_output 0 "migrate: it failed when repeated" orlop app rollback --all
     expect_match "the progress" "migrate: failed, which is ignored" "$out"
     web_has one
     job_has one
@@ -114,9 +114,9 @@ case_rollback_past_migration() {
 
 case_second_rollback() {
     for release in one six seven; do deploy 0 $release; done
-    expect_code 0 orlop app rollback
+    expect_code 0 orlop app rollback --all
     web_has six
-    expect_code 0 orlop app rollback
+    expect_code 0 orlop app rollback --all
     web_has one
     expect_output 5 "use --to 1" orlop app rollback 1
 }

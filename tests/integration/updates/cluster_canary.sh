@@ -120,7 +120,6 @@ up_ended() { get '/[1-101]'; [ -s up.code ]; }
 wait_until 60 up_ended || fail "not reverted: $(ask canary ls)"
 cat up.out
 [ "$(cat up.code)" != 0 ] || fail "up succeeded"
-expect "warnings about little traffic" 1 "$(grep -c "too few requests" up.out)"
 expect_match "the reason" "back to revision 1: the canary returned 5xx for [0-9]+ of" "$(cat up.out)"
 await_serves one
 await '.[0].revisions[0] | .revision == 2 and .total.statuses[5] >= 5' route stats

@@ -46,5 +46,5 @@ expect_code 0 on 1 orlop scale web=4
 wait_until 30 running_on m1 4 || fail "no replica is added: $(on 1 orlop task ls)"
 wait_until 30 only_good_responds || fail "releases that respond: $(responses)"
 expect_match why "web: .*migrate, in the same release, failed" "$(on 1 orlop why 2>&1)"
-expect_code 0 on 1 orlop app rollback a
+expect_code 0 on 1 orlop app rollback a --all # only the count and the migration differ
 expect_match "a rollback skips both failed releases" "restores revision 1$" "$out"

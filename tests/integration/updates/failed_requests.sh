@@ -60,7 +60,7 @@ case_rollback_selects_the_service() {
     V=2 expect_code 0 orlop -p db up
     V=2 deploy
     container=$(orlop -p db ps -q db)
-    fail_each_request deploy_next_version keeps_other_app app rollback db
+    fail_each_request deploy_next_version keeps_other_app app rollback db --all
 }
 deploy_next_version() { V=$((n + 2)) deploy; }
 keeps_other_app() { [ "$(orlop -p db ps -q db)" = "$container" ]; }
@@ -86,12 +86,12 @@ revoke_old_secret() {
 }
 case_repeated_up_waits_for_shared_secret() {
     revoke_old_secret repeated
-    SHARED=old expect_code 6 orlop up db
-    SHARED=old wanted=6 fail_each_request : has_failed up db
+    SHARED=old expect_code 6 orlop up db --allow old-credential:shared
+    SHARED=old wanted=6 fail_each_request : has_failed up db --allow old-credential:shared
 }
 case_restore_waits_for_shared_secret() {
     revoke_old_secret restored
-    wanted=6 fail_each_request finish_restore has_failed restore restored db --from restored --yes
+    wanted=6 fail_each_request finish_restore has_failed restore restored db --from restored --yes --allow old-credential:shared
 }
 finish_restore() { wait_until 120 accept_and_deploy || fail "the restore does not end"; }
 accept_and_deploy() { orlop restore restored --accept; orlop up; } >/dev/null 2>&1

@@ -70,6 +70,20 @@ case_no_recreate_keeps_the_accepted_release() {
     expect_code 0 orlop -p keep down
 }
 
+case_no_recreate_deploys_a_snapshot_schedule() {
+    write() { echo "services: {web: {$base, command: [sleep, $1], x-orlop: {snapshot: {schedule: '$2', keep: 1}}}}" >compose.yaml; }
+    write 1d @yearly
+    expect_code 0 orlop -p schedule up
+    local container
+    container=$(orlop -p schedule ps -q)
+    write 2d "@every 1s"
+    expect_code 0 orlop -p schedule up --no-recreate
+    expect_absent "the summary" "nothing changed" echo "$out"
+    eventually "^schedule-[0-9]" orlop -p schedule snapshot ls -q
+    expect "the container" "$container" "$(orlop -p schedule ps -q)"
+    expect_code 0 orlop -p schedule down
+}
+
 case_no_recreate_after_a_failed_migration() {
     release 1 0 "sleep 1d"
     expect_code 0 orlop -p kept up
@@ -106,17 +120,17 @@ case_dry_run_of_a_network_change() {
 
 case_dry_run_has_the_warnings_of_up() {
     write() { echo "{services: {web: {$base, command: [sleep, $1], volumes: ['data:/data']}}, volumes: {data: {name: common}}}" >compose.yaml; }
-    # same_warnings PATTERN: the dry run of the app `second` warns of PATTERN, and `up` prints the same warnings.
+    # same_warnings PATTERN [OPTION...]: the dry run of the app `second` warns of PATTERN, and `up` prints the same warnings.
     same_warnings() {
-        expect_output 0 "warning: $1" orlop -p second up --dry-run
+        expect_output 0 "warning: $1" orlop -p second up --dry-run "${@:2}"
         local predicted
         predicted=$(grep warning: <<<"$out")
-        expect_code 0 orlop -p second up
+        expect_code 0 orlop -p second up "${@:2}"
         expect "the warnings of up" "$predicted" "$(grep warning: <<<"$out")"
     }
     write 1d
     expect_code 0 orlop -p first up
-    same_warnings "app first also uses volume common"
+    same_warnings "app first also uses volume common" --allow second-writer:common
     expect_code 0 orlop -p second up --dry-run
     expect "warnings without a change in: $out" 0 "$(count warning:)"
     write 2d

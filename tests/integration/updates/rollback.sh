@@ -6,24 +6,37 @@ export ORLOP_HTTP=7380
 cd "$test_dir" || exit 1
 node_start >/dev/null
 import busybox
-cat >compose.yaml <<'YAML'
+# Each release has its own image of the database, from db:1 to db:4.
+expect_code 0 orlop -p base -f - up <<<'services: {db: {image: busybox, command: [sleep, 1d], stop_signal: SIGKILL}}'
+for version in 1 2 3 4; do
+    expect_code 0 orlop -p base exec -T db touch /version$version </dev/null
+    expect_code 0 orlop -p base commit db db:$version
+done
+expect_code 0 orlop -p base down
+
+# The `build` section makes web the app's own code.
+cat >shop.template <<'YAML'
 x-idle: &idle
   image: busybox
-  command: [sleep, "${CODE}d"]
+  command: [sleep, "@CODE@d"]
   stop_signal: SIGKILL
   secrets: [{source: "${SECRET-password}", target: password}]
   configs: [settings]
   deploy: {update_config: {monitor: "${MONITOR-1ms}"}}
 services:
-  db: {<<: *idle, volumes: ["${DATA-pg15}:/data"]}
-  web: {<<: *idle, depends_on: [db], environment: [PASSWORD, OBSOLETE], volumes: ["uploads:/uploads"]}
+  db: {<<: *idle, image: "db:@CODE@", volumes: ["${DATA-pg15}:/data"]}
+  web: {<<: *idle, build: ., depends_on: [db], environment: [PASSWORD, OBSOLETE], volumes: ["uploads:/uploads"]}
 secrets: {password: {environment: PASSWORD}, renamed: {environment: PASSWORD}}
-configs: {settings: {content: "$CODE"}}
+configs: {settings: {content: "@CODE@"}}
 volumes: {pg15: , pg17: , uploads: {name: "$COMPOSE_PROJECT_NAME-${UPLOADS-a}"}}
 YAML
 export PASSWORD=sesame1
 
-deploy() { CODE=$1 expect_code 0 orlop up "${@:2}"; }
+# deploy CODE [OPTION...]: CODE becomes a literal of the Compose file, because a rollback keeps the values of variables.
+deploy() {
+    sed "s/@CODE@/$1/g" "${TEMPLATE-shop}.template" >compose.yaml
+    expect_code 0 orlop up --no-build "${@:2}"
+}
 o() { orlop -p "$COMPOSE_PROJECT_NAME" "$@" </dev/null; }
 inside() { o exec -T "$1" sh -c "$2"; }
 code_of() { inside "$1" 'tr -dc 0-9 </proc/1/cmdline'; }
@@ -33,20 +46,20 @@ post() { curl -s --noproxy '*' -w '\n%{http_code}\n' -H "Authorization: Bearer $
 case_only_named_services_move_to_other_volumes() {
     export COMPOSE_PROJECT_NAME=volumes
     deploy 1
-    DATA=pg17 UPLOADS=b deploy 2
+    DATA=pg17 UPLOADS=b deploy 2 --allow data-loss
     expect_code 0 inside db 'touch /data/new'
     expect_code 0 inside web 'touch /uploads/new'
     local db
     db=$(o ps -q db)
 
-    expect_output 0 "db is not rolled back.*/data" o app rollback --dry-run
+    expect_output 0 "db is not rolled back, because it has moved to other volumes" o app rollback --dry-run
     expect_output 0 "web keeps its volumes" o app rollback
     expect "the database's container" "$db" "$(o ps -q db)"
     expect "web's code, config and files" "1 1new" "$(code_of web) $(inside web 'cat /settings; ls /uploads')"
     expect_output 5 "no earlier revision" o app rollback
     expect_output 0 "already matches" o app rollback --to 1
 
-    expect_output 0 "db will no longer see the data" o app rollback db --to 1
+    expect_output 0 "db leaves its data behind in volume volumes_pg17" o app rollback db --to 1
     expect_empty "the old volume" inside db 'ls /data'
     expect "web's files" new "$(inside web 'ls /uploads')"
 }
@@ -54,7 +67,7 @@ case_only_named_services_move_to_other_volumes() {
 case_shared_volume_moves_only_if_all_users_are_named() {
     export COMPOSE_PROJECT_NAME=shared
     DATA=uploads deploy 1
-    DATA=uploads UPLOADS=b deploy 1
+    DATA=uploads UPLOADS=b deploy 1 --allow data-loss
     expect_output 5 "nothing to roll back" o app rollback
     expect_match "the refusal" "would also move db" "$(o app rollback web 2>&1)"
     expect_output 0 "revision 3 restores revision 1" o app rollback web db
@@ -66,8 +79,8 @@ case_secrets_and_variables_are_named_first() {
     PASSWORD=sesame2 SECRET=renamed deploy 1
     expect_output 5 "revision 1 has the same code" o app rollback --code-only
     for option in --dry-run --detach; do
-        expect_code 0 o app rollback $option
-        expect_match "the warnings" "secret password.*variables of web: PASSWORD.* revision 1" "${out//$'\n'/ }"
+        expect_code 0 o app rollback --all $option
+        expect_match "the warnings" "secret password gets an earlier value.*web gets an earlier value of variable PASSWORD.* revision 1" "${out//$'\n'/ }"
         expect_absent "values" sesame echo "$out"
     done
 }
@@ -76,19 +89,20 @@ case_named_service_takes_its_shared_secret() {
     export COMPOSE_PROJECT_NAME=sharers
     deploy 1
     PASSWORD=sesame2 deploy 1
-    expect_output 0 "db is replaced too" o --dry-run app rollback web
+    expect_output 0 "db is replaced too" o --dry-run app rollback web --all
 }
 
 case_target_is_a_release() {
     export COMPOSE_PROJECT_NAME=target
     deploy 1
     deploy 2
-    PASSWORD=sesame2 deploy 2
+    PASSWORD=sesame2
+    deploy 2
     expect_output 5 "same code; add --to 1 " o app rollback --code-only
 
     deploy 3
     echo 'services: {console: {image: busybox, profiles: [tools]}}' >console.yaml
-    CODE=3 expect_code 0 orlop -f compose.yaml -f console.yaml run --rm -T console true </dev/null
+    expect_code 0 orlop -f compose.yaml -f console.yaml run --rm -T console true </dev/null
     expect_output 0 "Rolled back to revision 3" o app rollback --dry-run
     expect_output 0 "code of revision 3" o app rollback --dry-run --code-only
 }
@@ -127,23 +141,23 @@ case_code_only() {
     expect_absent "the history" '\.v[0-9]' o app history
 }
 
-# The first migration fails on the second one's schema. It gets the current secret, so no revision has its new definition.
+# The first migration would fail on the second one's schema.
 case_code_only_ignores_the_old_migration_after_a_rotation() {
     export COMPOSE_PROJECT_NAME=migrated
-    cat >migrated.yaml <<'YAML'
+    cat >migrated.template <<'YAML'
 services:
-  migrate: {image: busybox, command: [sh, -c, "test ! -e /data/2 && touch /data/$CODE"], secrets: [password], volumes: ["data:/data"]}
+  migrate: {image: busybox, command: [sh, -c, "test ! -e /data/2 && touch /data/@CODE@"], secrets: [password], volumes: ["data:/data"]}
   web:
     image: busybox
-    command: [sleep, "${CODE}d"]
+    command: [sleep, "@CODE@d"]
     stop_signal: SIGKILL
     deploy: {update_config: {monitor: 1ms}}
     depends_on: {migrate: {condition: service_completed_successfully}}
 secrets: {password: {environment: PASSWORD}}
 volumes: {data: }
 YAML
-    COMPOSE_FILE=migrated.yaml deploy 1
-    COMPOSE_FILE=migrated.yaml PASSWORD=sesame2 deploy 2
+    TEMPLATE=migrated deploy 1
+    TEMPLATE=migrated PASSWORD=sesame2 deploy 2
     expect_output 0 "restores the code of revision 1" o app rollback --code-only
     expect "web's code" 1 "$(code_of web)"
 }
@@ -152,7 +166,7 @@ case_rejected_container_is_labelled_in_the_logs() {
     export COMPOSE_PROJECT_NAME=labelled
     # shellcheck disable=SC2016
     echo 'services: {web: {image: busybox, command: [sh, -c, "echo code $CODE; test $CODE = 1 && sleep 1d"], stop_signal: SIGKILL}}' >labelled.yaml
-    COMPOSE_FILE=labelled.yaml deploy 1
+    COMPOSE_FILE=labelled.yaml CODE=1 expect_code 0 orlop up
     COMPOSE_FILE=labelled.yaml CODE=2 expect_code 6 orlop up
     expect_output 0 '^labelled-web-1 \(rev 2\) +\| code 2$' o logs web
     expect_match "the serving container" '^labelled-web-1 +\| code 1$' "$out"
@@ -166,43 +180,44 @@ case_unknown_app_without_a_project() {
 
 case_database_behind_a_setup_step() {
     export COMPOSE_PROJECT_NAME=prepared
-    cat >prepared.yaml <<'YAML'
-x-idle: &idle {image: busybox, command: [sleep, "${CODE}d"], stop_signal: SIGKILL, deploy: {update_config: {monitor: 1ms}}}
+    cat >prepared.template <<'YAML'
+x-idle: &idle {image: busybox, command: [sleep, "@CODE@d"], stop_signal: SIGKILL, deploy: {update_config: {monitor: 1ms}}}
 services:
   chown: {image: busybox, command: ["true"]}
   db: {<<: *idle, volumes: ["$DATA:/data"], depends_on: {chown: {condition: service_completed_successfully}}}
   web: *idle
 volumes: {pg15: , pg17: }
 YAML
-    COMPOSE_FILE=prepared.yaml DATA=pg15 deploy 1
-    COMPOSE_FILE=prepared.yaml DATA=pg17 deploy 2
+    TEMPLATE=prepared DATA=pg15 deploy 1
+    TEMPLATE=prepared DATA=pg17 deploy 2 --allow data-loss:db
     expect_output 0 "db-1 +Unchanged" o app rollback --dry-run
     expect_output 0 "db-1 +Unchanged" o app rollback --dry-run --code-only
 }
 
 # The image mount stands for a read-only bind mount of a remote client.
-case_earlier_files_and_images_are_named() {
+case_earlier_files_return_and_earlier_images_are_named() {
     export COMPOSE_PROJECT_NAME=files
-    cat >files.yaml <<'YAML'
+    cat >files.template <<'YAML'
 services:
-  db: {image: "store$CODE", scale: 0, command: [x], volumes: ["data:/data"]}
+  db: {image: "store@CODE@", scale: 0, command: [x], volumes: ["data:/data"]}
   web: {image: busybox, scale: 0, volumes: [{type: image, source: localhost/orlop-bind/0123, target: /certs}]}
 volumes: {data: }
 YAML
     for version in 1 2; do
         echo $version >version && tar -cf version.tar version
         for name in store$version localhost/orlop-bind/0123; do expect_code 0 orlop image import version.tar "$name"; done
-        COMPOSE_FILE=files.yaml deploy $version
+        TEMPLATE=files deploy $version
     done
-    expect_output 0 "earlier files of web at /certs" o app rollback --dry-run --code-only
-    expect_absent "the warnings" "another image" echo "$out"
-    expect_output 0 "another image of db will use its current data at /data" o app rollback --dry-run
+    expect_output 0 "code of revision 1" o app rollback --dry-run --code-only
+    expect_absent "the warnings" "returns to an earlier image" echo "$out"
+    expect_output 0 "db is not rolled back, because its earlier image" o app rollback --dry-run
+    expect_output 0 "db returns to an earlier image, store1.* /data" o app rollback --dry-run --all
 }
 
 case_database_keeps_the_volume_of_an_unfinished_rollout() {
     export COMPOSE_PROJECT_NAME=unfinished
     deploy 1
-    DATA=pg17 MONITOR=1h deploy 2 --detach
+    DATA=pg17 MONITOR=1h deploy 2 --detach --allow data-loss:db
     eventually '^2$' code_of db
     expect_output 0 "db-1 +Unchanged" o app rollback --dry-run
     expect_output 0 "db-1 +Unchanged" o app rollback --dry-run --code-only
@@ -227,7 +242,7 @@ case_deploy_token_does_not_regain_access() {
     export COMPOSE_PROJECT_NAME=token
     local token
     DATA=$test_dir/host deploy 1
-    deploy 2
+    deploy 2 --allow data-loss:db
     token=$(orlop token create --api --app token --user ci 2>/dev/null)
     for dry_run in true false; do
         expect_output 0 '^403$' post "$token" rollback '{"app": "token", "services": ["db"], "dry_run": '$dry_run'}'

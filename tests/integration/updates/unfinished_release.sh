@@ -127,8 +127,8 @@ case_history_of_superseded_release_and_restore() {
     expect "the released field" web "$(orlop app history --format json | jq -r '.. | objects | select(.superseded[0]) | .failed[]')"
     expect_output 0 "^2 superseded$" orlop app history --format '{{.Revision}} {{.Result}}'
     expect_match "the aborted release" "^3 web failed$" "$out"
-    expect_output 0 "web was never accepted in revision 2" orlop app rollback --to 2 --dry-run
-    expect_output 0 "web failed in revision 3" orlop app rollback --to 3 --dry-run
+    expect_output 0 "web was never accepted in revision 2" orlop app rollback --all --to 2 --dry-run
+    expect_output 0 "web failed in revision 3" orlop app rollback --all --to 3 --dry-run
     expect_output 0 "^local .* restore: " orlop app history --format '{{.User}} {{.Changes}}'
 }
 

@@ -93,7 +93,7 @@ case_joined_services_follow_a_shared_secret() {
     expect_code 0 up 1
     expect_code 0 o snapshot create --name shared
     HEALTH=false expect_code 6 up 2
-    expect_code 0 o restore shared db --from shared --yes
+    expect_code 0 o restore shared db --from shared --yes --allow old-credential:password --allow old-credential:V
     expect "after the restore" "1 password1, 2 password1" "$(runs db), $(runs files)"
 
     HEALTH=false expect_code 6 up 3
@@ -110,7 +110,7 @@ case_history_compares_with_what_ran() {
     expect "the changes" api=2 "$(newest_changes)"
 
     HEALTH=false expect_code 6 up 2
-    expect_code 0 o app rollback
+    expect_code 0 o app rollback --all
     expect_match "the rollback of what had joined" "^rollback: db changed, migrate changed" "$(newest_changes)"
 }
 

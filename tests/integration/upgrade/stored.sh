@@ -16,7 +16,8 @@ for release in "$test_root"/tests/integration/upgrade/stored/*.tar.xz; do
     expect_match "the log" "here" "$(orlop logs -p kept db)"
     expect_match "revisions" "2" "$(orlop app history -p kept)"
     expect_match "a node's label" "ssd" "$(orlop node inspect first)"
-    orlop app rollback -p kept >/dev/null 2>&1 || [ $? = 6 ] || fail "rollback" # `once` still cannot start
+    expect_output 5 "differs only in variables" orlop app rollback -p kept # these revisions do not say where a value came from
+    orlop app rollback -p kept --all >/dev/null 2>&1 || [ $? = 6 ] || fail "rollback" # `once` still cannot start
     environment() { tr '\0' '\n' <"/proc/$(orlop task inspect kept-db-1 | sed -n 's/.*"pid": *\([0-9]*\).*/\1/p' | head -n 1)/environ"; }
     old_one() { environment 2>/dev/null | grep -qx REVISION=1; }
     wait_until 60 old_one || fail "the older revision does not run: $(orlop ps -p kept)"
