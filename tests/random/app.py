@@ -37,7 +37,7 @@ REQUIRED_FEATURES = {"seed": "migration", "max-loss": "standby", "two-servers": 
 # `max_loss` needs three schedulers. The others have data without a standby, which a server loses when it joins again.
 THREE_NODE_FEATURES = frozenset({"max-loss", "queue", "files", "sandbox"})
 
-# Each release has a new token. The password changes with the stores' setting.
+# Each new release has a new token. The password changes with the stores' setting, which is a variable.
 SECRETS = {"web": ["password", "token"], "api": ["token"], "migrate": ["token"], "job": ["token"], "db": ["password"]}
 
 
@@ -55,17 +55,26 @@ class Release:
     stage: str = "3s"  # the duration of its canary stage
     network: int = 0  # a change replaces the network
     store_setting: int = 0  # a change replaces the stores' containers
+    store_image: int = 0  # the release that upgraded the stores' image
+    token: int = 0  # after a rollback, the release whose token it has kept
+    environment: int = 0  # after a rollback of the code only, the release whose environment it has kept
 
-    def store_version(self) -> str:
-        return f"{self.network}.{self.store_setting}"
+    def store_version(self, setting: str = "") -> str:
+        return f"{self.network}.{setting or self.store_setting}.{self.store_image}"
 
-    def version_of(self, service: str) -> str:
+    def token_number(self) -> int:
+        return self.token or self.number
+
+    def environment_number(self) -> int:
+        return self.environment or self.number
+
+    def version_of(self, service: str, setting: str = "") -> str:
         if service == "seed":
             return "0"
-        return self.store_version() if service in MOUNTS else str(self.number)
+        return self.store_version(setting) if service in MOUNTS else str(self.environment_number())
 
     def secrets(self) -> dict[str, str]:
-        return {"password": f"password-{self.store_setting}", "token": f"token-{self.number}"}
+        return {"password": f"password-{self.store_setting}", "token": f"token-{self.token_number()}"}
 
 
 def nodes(features: frozenset[str]) -> tuple[int, ...]:
@@ -74,6 +83,10 @@ def nodes(features: frozenset[str]) -> tuple[int, ...]:
 
 def stores(features: frozenset[str]) -> list[str]:
     return [name for name in MOUNTS if name == "db" or name in features]
+
+
+def store_image(number: int) -> str:
+    return f"store-{number}" if number else "server"
 
 
 def targets_of(service: str, features: frozenset[str]) -> frozenset[str]:
@@ -98,7 +111,8 @@ def server(target: str, *arguments: object, **keys: Any) -> dict[str, Any]:
 
 
 def compose(features: frozenset[str], release: Release) -> dict[str, Any]:
-    services = {name: server(name, "store", release.store_version(), volumes=[MOUNTS[name]]) for name in stores(features)}
+    image = store_image(release.store_image)
+    services = {name: server(name, "store", release.store_version("$SETTING"), image=image, volumes=[MOUNTS[name]]) for name in stores(features)}
     network: dict[str, Any] = {"name": f"{NAME}_{release.network}", "enable_ipv6": release.network % 2 == 1}
     db = "db"
     if "standby" in features:
@@ -135,7 +149,7 @@ def compose(features: frozenset[str], release: Release) -> dict[str, Any]:
         services["web"]["x-orlop"]["canary"] = {"share": "50%", "duration": release.stage}
 
     for name, service in services.items():
-        service["environment"] = {"DEFINITION": f"{name} {release.version_of(name)}", "REPORT_HOST": CLIENT_ADDRESS}
+        service["environment"] = {"DEFINITION": f"{name} {release.version_of(name, '$SETTING')}", "REPORT_HOST": CLIENT_ADDRESS}
         service["secrets"] = SECRETS.get(name, []) if "secrets" in features else []
     return {"name": NAME, "services": services, "volumes": {"data": {}}, "networks": {"default": network},
             "secrets": {name: {"file": name} for name in release.secrets() if "secrets" in features}}
@@ -154,5 +168,6 @@ def with_password_of(definitions: set[Definition], release: Release) -> set[Defi
 
 def write_project(directory: Path, features: frozenset[str], release: Release) -> None:
     (directory / "compose.yaml").write_text(json.dumps(compose(features, release), indent=1))
+    (directory / ".env").write_text(f"SETTING={release.store_setting}\n")
     for name, value in release.secrets().items():
         (directory / name).write_text(value + "\n")

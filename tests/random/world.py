@@ -61,6 +61,8 @@ class World:
         self.web_hosts: set[int] = set()  # the nodes whose replicas responded at the last checkpoint
         self.accepted = self.latest = app.Release()  # the last release that was rolled out, and the last that was sent
         self.release_count = 0
+        self.sent: list[app.Release] = []  # every release that was sent, restored or rolled back to
+        self.pending: list[app.Release] = []  # those since `accepted`, each of which may have taken effect
         self.revisions: list[tuple[int, app.Release]] = []  # of accepted releases
         self.rejecting: set[int] = set()  # rejected releases that may still be stopping
         self.snapshots: list[Copy] = []
@@ -111,8 +113,10 @@ class World:
         """The node on which the operator works: one without a failure, if there is one."""
         return min(self.machines.holders, key=lambda node: (node in self.victims() | self.workers, node != HOME))
 
-    async def orlop(self, line: str, node: int = 0, downtime: Iterable[str] = ()) -> Command:
-        """Runs a command, which may fail. `downtime` has the targets that it interrupts according to the manual."""
+    async def orlop(self, line: str, node: int = 0, downtime: Iterable[str] = (), harmful: bool = False) -> Command:
+        """Runs a command, which may fail. `downtime` has the targets that it interrupts according to the manual.
+
+        Only a `harmful` command may be refused for its consequences."""
         node = node or self.witness()
         if downtime:
             self.span("downtime", "repair", downtime)
@@ -124,9 +128,14 @@ class World:
                 self.clock.log(f"    {text}")
             if downtime:
                 self.span("pending", "rollout", downtime)  # the request of a blocked command stays in effect
+        if "add --allow" in command.output and not harmful:
+            self.note_unmet(command, "needless-refusal", " ".join(command.output.split())[-300:])
         if command.code == 2:
             raise RuntimeError(f"usage error in `{line}`")
         return command
+
+    def note_unmet(self, command: Command, kind: str, text: str) -> None:
+        self.history.unmet.append(Unmet(command.start, command.end, kind, command.line.split()[0], f"`{command.line}`: {text}"))
 
     async def require_success(self, action: Callable[[], Awaitable[Command]]) -> bool:
         """For a command on a repaired cluster. An overload can block it, so it is then repeated."""
@@ -134,8 +143,7 @@ class World:
         while (command := await action()).code != 0 and "overload" in self.circumstances() and self.clock.now() < deadline:
             await asyncio.sleep(5)
         if command.code != 0:
-            text = f"`{command.line}`: {' '.join(command.output.split())[-300:]}"
-            self.history.unmet.append(Unmet(command.start, command.end, "command-fails", command.line.split()[0], text))
+            self.note_unmet(command, "command-fails", " ".join(command.output.split())[-300:])
         return command.code == 0
 
     async def status(self, node: int) -> Status:

@@ -39,7 +39,9 @@ async def restore(world: World, copy: Copy, scope: str) -> Command:
     if scope != "app":
         world.latest = latest  # db may keep its old revision until the next deployment
     selection = {"app": "", "db": "db", "volume": f"volume:{app.NAME}_data", "path": "db --path /data/rows"}[scope]
-    command = await reset(world, f"restore --from {copy.source} {app.NAME} {selection}", world.stores if scope == "app" else ["db"], copy.start)
+    consent = "--allow old-credential" if scope in ("app", "db") else ""  # for the saved secrets and the stores' setting
+    line = f"restore --from {copy.source} {consent} {app.NAME} {selection}"
+    command = await reset(world, line, world.stores if scope == "app" else ["db"], copy.start)
     for node, store in re.findall(r"node m(\d) is unreachable, but (\w+) may still be serving", command.output):
         world.history.divergences.append(Divergence(command.start, inf, store, int(node)))
     kept = re.search(r"to get the replaced data back, .* --from ([\w-]+)", command.output)

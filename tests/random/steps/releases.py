@@ -1,6 +1,7 @@
 """Steps that deploy good and bad releases."""
 import asyncio
 import re
+import shutil
 from dataclasses import replace
 from math import inf
 
@@ -15,7 +16,8 @@ CHANGES = "code code code stores network"
 def next_release(world: World, change: str = "code", defect: str = "", stage: str = app.Release.stage) -> app.Release:
     world.release_count += 1
     old = world.accepted
-    return app.Release(world.release_count, defect, stage, old.network + (change == "network"), old.store_setting + (change == "stores"))
+    return app.Release(world.release_count, defect, stage, old.network + (change == "network"), old.store_setting + (change == "stores"),
+                       world.release_count if change == "image" else old.store_image)
 
 
 def announce(world: World, release: app.Release) -> None:
@@ -29,10 +31,22 @@ def announce(world: World, release: app.Release) -> None:
     if {world.latest.store_version(), *world.clients.store_versions.values()} != {release.store_version()}:
         world.span("store-change", "stores", {target for store in world.stores for target in app.targets_of(store, world.features)})
     world.latest = release
+    world.sent.append(release)
+    world.pending.append(release)
     world.history.deployed |= app.definitions(world.features, release)
 
 
+def consent(world: World, release: app.Release) -> list[str]:
+    """After a rejection or a complete rollback, the operator's checkout is older than what the app may have run."""
+    is_older = {"old-credential:token": any(release.token_number() < other.token_number() for other in world.sent),
+                "old-credential:password": any(release.store_setting < other.store_setting for other in world.sent),
+                "old-software": any(release.store_image < other.store_image for other in world.sent)}
+    return [f"--allow {consequence}" for consequence, applies in is_older.items() if applies]
+
+
 async def send(world: World, release: app.Release, line: str = "up") -> Command:
+    verb, *arguments = line.split()
+    line = " ".join([verb, *consent(world, release), *arguments])
     announce(world, release)
     for node in world.nodes:
         app.write_project(world.machines.project(node), world.features, release)
@@ -52,6 +66,7 @@ async def send_canary(world: World, release: app.Release, line: str = "up") -> C
 def accept(world: World, release: app.Release, command: Command) -> None:
     if command.code == 0:
         world.accepted = replace(release, stage=app.Release.stage)
+        world.pending.clear()
         if not world.failures:
             world.happened("rollout")
             world.happened("decision")
@@ -74,6 +89,17 @@ def reject(world: World, release: app.Release) -> None:
 @step("up", needs="!staged", sets="updated", weight=2, share=0.8, change=CHANGES)
 async def deploy(world: World, change: str) -> None:
     await roll_out(world, change)
+
+
+@step("up", needs="!staged !failure", sets="updated upgraded", share=0.5)
+async def upgrade_stores(world: World) -> None:
+    """The stores are ready-made software, and get a new image."""
+    release = next_release(world, "image")
+    name = app.store_image(release.store_image)
+    directory = shutil.copytree(world.machines.directory / "image", world.machines.directory / name)
+    (directory / name).touch()
+    if (await world.orlop(f"image import {directory} {name}")).code == 0:
+        accept(world, release, await send(world, release))
 
 
 @step("up", needs="migration !staged !stopped", sets="rejected", weight=1.5, share=0.5, change=CHANGES)
@@ -126,25 +152,3 @@ async def decide(world: World, verdict: str) -> None:
         accept(world, release, await send(world, release))  # waits for the rolling update
     else:
         reject(world, release)
-
-
-@step("app rollback", needs="updated !staged")
-async def rollback(world: World) -> None:
-    revision, release = world.revisions[-2:][0]
-    announce(world, release)
-    accept(world, release, await world.orlop(f"app rollback {app.NAME} --to {revision}"))
-
-
-@step("app rollback", needs="updated !staged")
-async def rollback_code(world: World) -> None:
-    """web serves the old number, but containers keep their variables and secrets, and so report their current definition."""
-    revision, old = world.revisions[-2:][0]
-    release = replace(old, store_setting=world.accepted.store_setting)
-
-    # The stores stay, so their version must be known. So does the network, and an old command can have an address in another.
-    store_versions = {world.latest.store_version(), world.accepted.store_version(), *world.clients.store_versions.values()}
-    if store_versions != {release.store_version()} or release.number == world.accepted.number:
-        await rollback(world)
-        return
-    announce(world, release)
-    accept(world, release, await world.orlop(f"app rollback {app.NAME} --code-only --to {revision}"))

@@ -22,4 +22,4 @@ async def sabotage_secret(world: World) -> None:
 async def sabotage_serve_rejected(world: World) -> None:
     """Deploys the last rejected release without its defect, so that no request fails."""
     if world.history.rejected:
-        await send(world, replace(world.accepted, number=max(world.history.rejected)))
+        await send(world, replace(world.accepted, number=max(world.history.rejected), token=0, environment=0))
