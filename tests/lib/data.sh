@@ -39,7 +39,7 @@ data_cluster() {
     echo UNUSED=1 >"$test_dir/home1/shop/.env"
     {
         printf 'volumes: {data: {}}\nservices:\n'
-        for kind; do echo "  $kind: {image: busybox, command: [sleep, 1d], stop_signal: SIGKILL, environment: [V], ${data_settings[$kind]}}"; done
+        for kind; do echo "  $kind: {image: busybox, command: [sleep, 1d], stop_signal: SIGKILL, environment: {V: '1'}, ${data_settings[$kind]}}"; done
     } >"$test_dir/home1/shop/compose.yaml"
     expect_code 0 o image import "$images/busybox.tar" busybox
     backup_local "$test_dir/repository"

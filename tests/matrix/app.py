@@ -60,13 +60,18 @@ class App:
         self.rows, self.writes = set(), 0  # acknowledged, attempted
         self.releases = set()  # all that ever responded
         directory.mkdir()
-        (directory / "compose.yaml").write_text(COMPOSE)
+        self.write_file()
+
+    def write_file(self):
+        """The release is a literal of the file, because a rollback keeps the values of variables."""
+        (self.directory / "compose.yaml").write_text(COMPOSE.replace("$RELEASE", self.variables["RELEASE"]))
 
     def orlop(self, line):
         """Returns exit code and output. Leading NAME=VALUE words change the Compose file's variables permanently."""
         words = line.split()
         while "=" in words[0]:
             self.variables.update([words.pop(0).split("=")])
+            self.write_file()
         try:
             done = subprocess.run(["orlop", *words], cwd=self.directory, env=os.environ | self.variables, timeout=PATIENCE,
                                   stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)

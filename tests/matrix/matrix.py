@@ -100,6 +100,7 @@ class Cell:
             eventually(lambda: self.is_healthy() and app.replicas() and app.read(), lambda: f"it does not recover: {app.why()[1]}")
         if app.variables["RELEASE"] == "bad":
             app.variables["RELEASE"] = "1"
+            app.write_file()
         eventually(lambda: not app.orlop("up")[0], lambda: f"`up` fails afterwards: {app.orlop('up')}")
         eventually(lambda: self.is_healthy() and app.serves(app.variables["RELEASE"]) and app.write(), lambda: f"it does not converge: {app.why()[1]}")
         kept = set(app.rows) if not self.command.discards else self.first_rows if self.name == "snapshot-rollback" else set()

@@ -53,7 +53,7 @@ case_volume_that_is_no_longer_mounted() {
     local advice
     shop() { orlop -p shop "$@"; }
     up_with() {
-        shop -f - up <<<"{volumes: {$1: {}}, services: {db: {image: busybox, command: [sleep, inf], stop_signal: SIGKILL,
+        shop -f - up "${@:2}" <<<"{volumes: {$1: {}}, services: {db: {image: busybox, command: [sleep, inf], stop_signal: SIGKILL,
             volumes: ['$1:/data'], deploy: {update_config: {monitor: 1ms}}}}}"
     }
     expect_code 0 orlop backup setup --schedule "$never" "${repository[@]}" # a restore has paused backups
@@ -61,7 +61,7 @@ case_volume_that_is_no_longer_mounted() {
     expect_code 0 shop exec -T db sh -c 'echo saved >/data/word'
     expect_code 0 orlop backup run
     expect_code 0 shop exec -T db sh -c 'echo damaged >/data/word'
-    expect_code 0 up_with new
+    expect_code 0 up_with new --allow data-loss:db
     expect_code 0 shop exec -T db sh -c 'echo live >/data/word'
     local db
     db=$(orlop inspect shop-db-1 --format '{{.Id}} {{.State.StartedAt}}')
@@ -83,7 +83,7 @@ case_volume_that_is_no_longer_mounted() {
     echo "a later backup has it under another name"
     expect_code 0 orlop backup run
     expect_output 5 'volume shop_old, which is saved with app orlop-volumes' orlop restore shop volume:shop_old --from latest
-    expect_code 0 up_with old
+    expect_code 0 up_with old --allow data-loss:db
     expect_output 0 '^saved$' shop exec -T db cat /data/word
 
     echo "a mounted volume, from a snapshot"
@@ -93,10 +93,12 @@ case_volume_that_is_no_longer_mounted() {
     expect_output 5 'db is a service, and shop_old is a volume' orlop restore shop shop_old db --from good
     expect_output 5 'db is a service, and volume:shop_old is a volume' orlop restore shop db volume:shop_old --from good
     expect_output 5 "snapshot good has no service or volume 'SHOP_OLD'" orlop restore shop SHOP_OLD --from good
-    expect_absent "the plan" 'stopped containers' orlop restore shop shop_old --from good --dry-run
+    expect_absent "the plan" 'stays stopped' orlop restore shop shop_old --from good --dry-run
     expect_code 0 shop stop
-    expect_output 0 'also starts the stopped containers of db' orlop restore shop shop_old --from good --dry-run
+    expect_output 0 'db stays stopped' orlop restore shop shop_old --from good --dry-run
     expect_code 0 orlop restore shop shop_old --from good
+    expect_empty "running containers" shop ps -q
+    expect_code 0 shop start
     expect_output 0 '^saved$' shop exec -T db cat /data/word
 
     echo "while the app is down"
@@ -109,7 +111,7 @@ case_tenants_volume_with_the_name_of_its_service() {
     local advice
     store() { orlop --tenant acme -p store "$@"; }
     up_with() {
-        store -f - up <<<"{volumes: {$1: {name: $1}, wal: {}}, services: {db: {image: busybox, command: [sleep, inf],
+        store -f - up "${@:2}" <<<"{volumes: {$1: {name: $1}, wal: {}}, services: {db: {image: busybox, command: [sleep, inf],
             stop_signal: SIGKILL, volumes: ['$1:/data', 'wal:/wal'], deploy: {update_config: {monitor: 1ms}}}}}"
     }
     write() { expect_code 0 store exec -T db sh -c "echo $1 | tee /data/word >/wal/word"; }
@@ -119,13 +121,13 @@ case_tenants_volume_with_the_name_of_its_service() {
     write saved
     expect_code 0 orlop backup run
     write damaged
-    expect_code 0 up_with new
+    expect_code 0 up_with new --allow data-loss:db
     write live
 
     read -ra advice < <(orlop data ls --format json | jq -r '.[] | select(.name == "acme@db").restore')
     expect_code 0 "${advice[@]}"
     expect "the words after the advised restore" "live live" "$(words)"
-    expect_code 0 up_with db
+    expect_code 0 up_with db --allow data-loss:db
     expect "the words with that volume" "saved live" "$(words)"
 
     echo "one path, without the app's name"

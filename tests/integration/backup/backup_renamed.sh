@@ -1,5 +1,5 @@
 #!/bin/bash
-# A release that renames a volume warns that its data stays behind, and backups keep saving that data.
+# A release that renames a volume needs consent, because its data stays behind. Backups keep saving that data.
 # shellcheck source=tests/lib/node.sh
 . "$(dirname "$0")/../../lib/node.sh"
 # shellcheck source=tests/lib/backup.sh
@@ -11,23 +11,24 @@ expect_code 0 orlop backup setup "${repository[@]}" --schedule "$never"
 
 # up VOLUME COMMAND-OF-WEB [KEYS-OF-DB]
 up() {
-    orlop -p shop -f - up ${dry_run:+"$dry_run"} <<<"{volumes: {$1: {}}, services: {
+    orlop -p shop -f - up ${option:+"$option"} <<<"{volumes: {$1: {}}, services: {
         db: {image: busybox, command: [sleep, 1d], stop_signal: SIGKILL, volumes: ['$1:/data'], ${3-}},
         web: {image: busybox, command: $2, depends_on: [db], stop_signal: SIGKILL, deploy: {update_config: {failure_action: pause}}}}}"
 }
 expect_code 0 up old "sleep 1d"
 expect_code 0 orlop -p shop exec -T db sh -c 'echo kept >/data/word'
 expect_code 0 orlop snapshot create shop --name before
-dry_run=--dry-run expect_output 0 "warning: db now mounts volume shop_new at /data; its data stays in volume shop_old" up new "sleep 1d"
+left_behind="db leaves its data behind in volume shop_old, and gets volume shop_new at /data"
+option=--dry-run expect_output 1 "data-loss: $left_behind" up new "sleep 1d"
 # db joins the accepted release with its new volume, and web is rejected.
-out=$(up new 'sh -c false' 2>&1) && fail "the update of web has succeeded"
-expect_match "the warning" "db now mounts volume shop_new at /data; its data stays in volume shop_old" "$out"
+option=--allow=data-loss:db expect_code 6 up new 'sh -c false'
+expect_match "the warning" "$left_behind" "$out"
 expect_code 0 orlop backup run
 [[ $out != *"not saved"* ]] || fail "$out"
 expect_output 0 '^kept$' plain_restic dump --tag app=shop latest /shop/volume-shop_old/data/word
-expect_output 0 "db will no longer see the data that it now has at /data" orlop restore shop --from before --dry-run
+expect_output 1 "data-loss: db leaves its data behind in volume shop_new, and gets volume shop_old at /data" orlop restore shop --from before --dry-run
 
 expect_code 0 orlop -p shop down -v
 expect_code 0 up private "sleep 1d" 'x-orlop: {backup: false}'
-out=$(up new 'sh -c false' 2>&1) && fail "the update of web has succeeded"
+option=--allow=data-loss:db expect_code 6 up new 'sh -c false'
 expect_output 0 "not saved: volume shop_private.*backup: false" orlop backup run

@@ -67,7 +67,7 @@ case_disk_replaces_a_directory() {
     import busybox
     mkdir -p "$site"/data/{photos,empty} "$test_dir/elsewhere"
     echo saved | tee "$site"/{film,data/word} >"$site/data/photos/word"
-    echo "{name: site, services: {web: {image: busybox, command: [sleep, inf], stop_signal: SIGKILL, environment: [V],
+    echo "{name: site, services: {web: {image: busybox, command: [sleep, inf], stop_signal: SIGKILL, environment: {V: 1},
         volumes: ['$site/data:/data', '$site/film:/film:ro']}}}" | tee "$site/compose.yaml" >"$test_dir/elsewhere/compose.yaml"
     expect_code 0 orlop -f "$site/compose.yaml" up
     expect_code 0 orlop backup run
@@ -89,7 +89,8 @@ case_read_only_file_grows() {
 
 case_bind_mount_leaves_the_project() {
     expect_output 1 "app site uses this data" orlop data rm "$site/data"
-    V=2 expect_code 0 orlop -f "$test_dir/elsewhere/compose.yaml" up
+    sed -i 's/V: 1/V: 2/' "$test_dir/elsewhere/compose.yaml"
+    expect_code 0 orlop -f "$test_dir/elsewhere/compose.yaml" up
     echo damaged >"$site/data/word"
     expect_output 1 "data is no longer saved .*outside the project" orlop backup run
     expect_code 0 orlop restore site --yes --from latest --no-snapshot

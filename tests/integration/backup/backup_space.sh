@@ -63,7 +63,7 @@ case_status_warns() {
 
 case_one_path() {
     rm -r "${data:?}/$odd"
-    expect_code 0 orlop restore --yes notes db --from latest --path "/data/$odd"
+    expect_code 0 orlop restore --yes notes db --from latest --path "/data/$odd" --allow data-loss:notes # no room for a snapshot
     expect "the files" "linked 4" "$(cat "$data/$odd/link" "$data/debit" | xargs)"
     expect_output 5 'does not have "typo"' orlop restore --yes notes db --from latest --path /data/typo
 }
@@ -73,7 +73,7 @@ case_app_needs_room_for_one_copy() {
     describe >expected
     rm "$data/large" && sync -f "$data"
     wait_until 60 lacks_problem "too little disk space" || fail "the warning stays: $(orlop status)"
-    expect_code 0 orlop restore --yes notes --from latest
+    expect_code 0 orlop restore --yes notes --from latest --allow data-loss:notes # no room for a snapshot
     expect "the files" "$(cat expected)" "$(describe)"
 }
 

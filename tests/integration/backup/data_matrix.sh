@@ -102,7 +102,7 @@ refuse_node_rm() {
     o restore shop --accept >/dev/null 2>&1 # the last move may be over already
     expect_code 0 machine_stop 2
     eventually 'm2 +down' o node ls
-    expect_output 1 'node m2 has .*--force' o node rm m2
+    expect_output 1 'node m2 has .*--force' o node rm m2 "$@"
     expect_code 0 on 2 orlop dev --detach "${node_options[@]}"
     wait_until 60 cluster_is 2 1 || fail "m2 does not return"
 }
@@ -110,18 +110,19 @@ do_node_rm() {
     refuse_node_rm
     expect_code 0 o restart # the services have no restart policy
 }
-do_node_rm_down() { refuse_node_rm; }
+do_node_rm_down() { refuse_node_rm --allow data-loss:m2; } # which covers only the snapshot that `down` has made
 do_prune_down() { expect_empty "pruned volumes" o volume prune -f; }
 do_prune() {
     expect_empty "pruned volumes" o volume prune -af
     expect_output 1 'app shop uses this data' o data rm "$project/files"
     expect_output 1 'app shop uses this data' on 1 env -C "$project" orlop data rm ./files/
     expect_output 5 'no such node: m9' o data ls --node m9
-    expect_output 0 'no data of app shpo' o data ls shpo
+    expect_output 0 'no data of app shpo' on 1 orlop data ls shpo
 }
 do_update() {
-    [[ ${kinds[*]} != *vm-disk* ]] || V=2 expect_output 0 'vm-disk-1 .*the disk of its micro-VM is deleted' up --dry-run
-    V=2 expect_code 0 up
+    sed -i "s/V: '1'/V: '2'/" "$test_dir/home1/shop/compose.yaml"
+    [[ ${kinds[*]} != *vm-disk* ]] || expect_output 0 'vm-disk-1 .*the disk of its micro-VM is deleted' up --dry-run
+    expect_code 0 up
     [[ ${kinds[*]} != *vm-disk* ]] || expect_match "the warning" 'replaces the disk of micro-VM shop-vm-disk-1; a snapshot keeps' "$out"
 }
 do_down() {
@@ -130,6 +131,7 @@ do_down() {
 }
 removal_snapshot() { o snapshot ls -q | grep ^shop-removed | tail -n 1; }
 do_undo_update() {
+    sed -i "s/V: '1'/V: '2'/" "$test_dir/home1/shop/compose.yaml"
     [[ ${kinds[*]} == *vm-disk* ]] || return 0
     eventually removed removal_snapshot
     expect_code 0 o restore --from "$(removal_snapshot)"
@@ -142,16 +144,16 @@ do_down_again() { do_down; }
 # restore_path DIRECTORY ARGS...: restores only the word in DIRECTORY, and keeps the replaced one
 restore_path() {
     echo changed | tee "$1/word" >"$1/other"
-    expect_code 0 o restore "${@:2}" --from latest
+    expect_code 0 on 1 orlop restore "${@:2}" --from latest
     expect "the files in $1" "precious changed" "$(cat "$1/word" "$1/other" | xargs)"
-    expect_code 0 o restore "${@:2}" --from "$(sed -n 's/.*will be kept as snapshot //p' <<<"$out")" --dry-run
+    expect_code 0 on 1 orlop restore "${@:2}" --from "$(sed -n 's/.*will be kept as snapshot //p' <<<"$out")" --dry-run
 }
 do_backup_down() {
     expect_code 0 o volume create spare
     echo precious >"$test_dir/1/state/volumes/spare/_data/word"
     do_backup
     expect_code 0 o volume rm spare
-    expect_code 0 o restore orlop-volumes spare --from latest
+    expect_code 0 on 1 orlop restore orlop-volumes spare --from latest
     expect "a volume of no app" precious "$(cat "$test_dir/1/state/volumes/spare/_data/word")"
     restore_path "$test_dir/1/state/volumes/spare/_data" orlop-volumes spare --path /word
     expect_code 0 o volume rm spare
@@ -195,7 +197,7 @@ do_renew() { do_write && expect_code 0 up -V --force-recreate; }
 do_rm() { do_write && expect_code 0 o rm -sf && expect_code 0 up; }
 do_scale_down() {
     do_write
-    expect_code 0 o scale "${kinds[@]/%/=0}"
+    expect_code 0 o scale "${kinds[@]/%/=0}" --allow data-loss
     expect_code 0 o scale "${kinds[@]/%/=1}"
 }
 do_down_volumes() { do_down && expect_code 0 o down -v; }

@@ -8,9 +8,9 @@ expect_code 0 on 1 orlop image import "$images/busybox.tar" busybox
 # Each case has its own app, whose name is in $app.
 o() { on 1 orlop -p "$app" "$@"; }
 service='image: busybox, command: [sleep, 1d], stop_signal: SIGKILL'
-up_with() { expect_code 0 o -f - up <<<"{volumes: {named: {}}, services: {$1}}"; }
-# up [KEYS]: the service db, with an anonymous volume
-up() { up_with "db: {$service, volumes: [/data], ${1-}}"; }
+up_with() { expect_code 0 o -f - up "${@:2}" <<<"{volumes: {named: {}}, services: {$1}}"; }
+# up [KEYS [OPTION...]]: the service db, with an anonymous volume
+up() { up_with "db: {$service, volumes: [/data], ${1-}}" "${@:2}"; }
 on_m2='deploy: {placement: {constraints: [node.hostname == m2]}}'
 on_m1=${on_m2/m2/m1}
 put() { expect_code 0 o exec -T "${@:3}" db sh -c "echo $2 >$1"; }
@@ -99,7 +99,7 @@ case_service_becomes_a_job() {
     app=nightly
     up
     put /data/word precious
-    up 'x-orlop: {schedule: "0 0 1 1 *"}'
+    up 'x-orlop: {schedule: "0 0 1 1 *"}' --allow data-loss:db
     await_snapshot
     restore_snapshot
     expect "the word" precious "$(get /data/word)"
@@ -221,7 +221,8 @@ case_node_rm_names_them() {
     done
     machine_kill 2
     eventually 'm2 +down' o node ls
-    expect_output 0 'warning: this deletes .* snapshot m2-removed-' o node rm m2
+    expect_output 1 'data-loss: this deletes .* snapshot m2-removed-' o node rm m2
     expect_empty "another node's snapshot" grep m1-removed <<<"$out"
+    expect_code 0 o node rm m2 --allow data-loss:m2
 }
 run_cases "$@"

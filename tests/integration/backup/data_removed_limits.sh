@@ -27,6 +27,10 @@ admin() { ORLOP_TENANT='' orlop "$@"; }
 interrupt() {
     expect_code 130 "$ORLOP_BUILD/tests/lib/ptyrun" 24 200 env --default-signal=INT "$ORLOP_BUILD/cli/orlop" "${@:2}" <<<"expect $1"$'\nexpect Ctrl-C\nsend \\x03\neof'
 }
+# answer CODE REPLY TEXT ARGUMENT...: on a terminal, the command prints TEXT, asks, and exits with CODE after the REPLY
+answer() {
+    expect_code "$1" "$ORLOP_BUILD/tests/lib/ptyrun" 24 200 "$ORLOP_BUILD/cli/orlop" "${@:4}" <<<"expect $3"$'\nexpect y/N\n'"send $2\\r"$'\neof'
+}
 
 case_owner_keeps_the_newest_32() {
     local pids=() pid
@@ -35,7 +39,7 @@ case_owner_keeps_the_newest_32() {
     for pid in "${pids[@]}"; do wait "$pid" || fail "an app did not start"; done
     for i in {1..33}; do expect_code 0 orlop -p "app$i" down; done
     expect "snapshots" "$(echo app{2..33})" "$(snapshots)"
-    expect_code 0 admin tenant rm many
+    expect_code 0 admin tenant rm many --allow data-loss:many
 }
 case_older_ones_make_room_in_the_quota() {
     as_tenant small
@@ -46,21 +50,22 @@ case_older_ones_make_room_in_the_quota() {
     expect "snapshots" first "$(snapshots)"
     expect_code 0 orlop -p second down
     expect "snapshots" second "$(snapshots)"
-    expect_code 0 admin tenant rm small
+    expect_code 0 admin tenant rm small --allow data-loss:small
 }
 case_tenant_rm_names_them() {
     as_tenant acme
     up notes
     expect_code 0 orlop -p notes down
-    ORLOP_TENANT='' interrupt 'snapshot notes-removed-' tenant rm acme
+    ORLOP_TENANT='' answer 1 n 'snapshot notes-removed-' tenant rm acme
+    expect_output 1 'data-loss: this deletes .* snapshot notes-removed-[0-9-]+ of tenant acme;' admin tenant rm acme
     expect "snapshots" notes "$(snapshots)"
-    expect_output 0 'warning: this deletes .* snapshot notes-removed-[0-9-]+ of tenant acme$' admin tenant rm acme
+    expect_output 0 'this deletes .* snapshot notes-removed-[0-9-]+ of tenant acme' admin tenant rm acme --allow data-loss:acme
 }
 case_one_off_is_named() {
-    for command in down "rm -f once"; do
+    for command in "down --allow data-loss:once" "rm -f once"; do
         expect_code 0 orlop -p job run -T --name once db touch /data/result </dev/null
         eventually anonymous orlop data ls job
-        interrupt 'anonymous volumes of once' -p job down
+        answer 1 n 'anonymous volumes of once' -p job down
         # shellcheck disable=SC2086 # several words
         expect_output 0 'warning: this deletes the anonymous volumes of once without a snapshot, because it is a one-off' orlop -p job $command
     done
@@ -70,7 +75,8 @@ case_one_off_is_named() {
 case_wait_names_a_one_off() {
     expect_code 0 orlop -p job run -T --name once db touch /data/result </dev/null
     eventually anonymous orlop data ls job
-    expect_output 0 'warning: this deletes the anonymous volumes of once' orlop -p job wait --down-project once
+    expect_output 1 'data-loss: this deletes the anonymous volumes of once' orlop -p job wait --down-project once
+    expect_code 0 orlop -p job wait --down-project once --allow data-loss:once
 }
 case_detached_restore_names_an_earlier_secret() {
     as_tenant keys
@@ -81,15 +87,16 @@ case_detached_restore_names_an_earlier_secret() {
     deploy old
     expect_code 0 orlop -p vault snapshot create --name before
     deploy new
-    expect_output 0 'secret key gets its earlier value' orlop -p vault restore --from before --no-snapshot --yes --dry-run
-    expect_output 0 'secret key gets its earlier value' orlop -p vault restore --from before --no-snapshot --yes --detach
+    expect_output 1 'secret key gets an earlier value' orlop -p vault restore --from before --no-snapshot --yes --dry-run
+    expect_output 1 'secret key gets an earlier value' orlop -p vault restore --from before --no-snapshot --yes --detach
+    expect_output 0 'secret key gets an earlier value' orlop -p vault restore --from before --no-snapshot --yes --detach --allow old-credential:key
     eventually '^old$' orlop -p vault exec -T db cat /run/secrets/key </dev/null
     wait_until 60 orlop -p vault down -v || fail "the restore does not end" # which refuses a removal
 }
-case_script_on_a_terminal_continues() {
+case_answer_on_a_terminal_accepts() {
     expect_code 0 orlop -p job run -T --name once db touch /data/result </dev/null
     eventually anonymous orlop data ls job
-    expect_code 0 "$ORLOP_BUILD/tests/lib/ptyrun" 24 200 "$ORLOP_BUILD/cli/orlop" -p job down <<<$'expect Ctrl-C\neof'
+    answer 0 y 'anonymous volumes of once' -p job down
     expect_empty "apps" orlop app ls -q
 }
 case_one_removal_makes_one_snapshot() {
@@ -103,7 +110,7 @@ case_one_removal_makes_one_snapshot() {
     expect_code 0 orlop -p wide rm -sf
     expect_code 0 orlop -p wide down
     expect "snapshots" wide "$(snapshots)"
-    expect_code 0 admin tenant rm wide
+    expect_code 0 admin tenant rm wide --allow data-loss:wide
 }
 case_lower_autoscaling_limit_keeps_the_data() {
     as_tenant auto
@@ -116,7 +123,7 @@ case_lower_autoscaling_limit_keeps_the_data() {
     expect_code 0 orlop restore auto --from "$(orlop snapshot ls -q)" --no-snapshot
     expect_output 0 '^precious$' orlop -p auto exec -T --index 2 db cat /data/file </dev/null
     expect_code 0 orlop -p auto down -v
-    expect_code 0 admin tenant rm auto
+    expect_code 0 admin tenant rm auto --allow data-loss:auto
 }
 case_http_removal() {
     token=$(orlop token create --api --role admin 2>/dev/null) || fail "no token"

@@ -1,5 +1,5 @@
 #!/bin/bash
-# After a rollback, the old migration rejects the newer schema, and the app runs anyway. So must every copy of that state.
+# After `rollback --all`, the old migration rejects the newer schema, and the app runs anyway. So must every copy of that state.
 # A restored cluster refuses a rollback to an image that the backup lacks.
 # shellcheck source=tests/lib/node.sh
 . "$(dirname "$0")/../../lib/node.sh"
@@ -28,7 +28,7 @@ YAML
 serves() { eventually '^1: 1 2$' orlop -p "$1" exec -T web sh -c 'echo $SCHEMA: $(ls /data)'; }
 expect_code 0 release 1
 expect_code 0 release 2
-expect_code 0 orlop app rollback shop
+expect_code 0 orlop app rollback shop --all
 expect_code 0 orlop backup setup --schedule "$never" "${repository[@]}"
 expect_code 0 orlop backup run
 

@@ -41,7 +41,9 @@ machine_kill "${node#m}"
 is_down() { o node ls | grep -Eq "^$node +down"; }
 wait_until 60 is_down || fail "$node stays up"
 expect_code 1 o node rm "$node"
-expect_match "rm" "only copy of .*volume $volume.*--force" "$out"
+expect_match "rm" "data-loss: node $node has the only copy of volume $volume" "$out"
+expect_code 1 o node rm "$node" --allow "data-loss:$node"
+expect_match "rm --allow" "only copy of .*volume $volume.*--force" "$out"
 
 echo "commands that need the node name it"
 for command in "volume rm $volume" "snapshot export files files.snapshot" "snapshot copy files m1" "clone web copy --snapshot files"; do
@@ -96,6 +98,6 @@ expect_code 0 acme down
 token=$(o token create --role node 2>/dev/null) || fail "token"
 expect_code 1 on 4 orlop join "$(address 1)" --token "$token"
 expect_match "join" "only copy of snapshot local" "$out"
+expect_match "a tenant's" "only copy of snapshot theirs of tenant acme" "$out"
+expect_match "of removed containers" "only copy of snapshot notes-removed-" "$out"
 expect_code 0 on 4 orlop join "$(address 1)" --token "$token" --force
-expect_match "a tenant's" "warning: this deletes snapshot theirs of tenant acme" "$out"
-expect_match "of removed containers" "warning: this deletes .* snapshot notes-removed-" "$out"

@@ -215,7 +215,7 @@ orlop image rm content >/dev/null || fail "image rm content"
     orlop down >/dev/null 2>&1
 }
 
-# One for each replica, as it is named or as it is declared; the others are told that they share.
+# One for each replica, as it is named or as it is declared; sharing one needs consent.
 cat >compose.yaml <<'YAML'
 name: s
 services:
@@ -228,9 +228,11 @@ volumes:
 YAML
 out=$(orlop up 2>&1) || fail "up: $out"
 grep -q "replicas of" <<<"$out" && fail "told of a volume that nobody shares: $out"
-out=$(orlop scale db=2 web=2 2>&1) || fail "scale: $out"
-expect "who shares one is told" "orlop: all replicas of web write to the volume files: fine for shared files, but a database needs one per replica, 'files-{{.Task.Slot}}:/data'" "$(grep "replicas of" <<<"$out")"
-grep -q "replicas of" <<<"$(orlop scale web=3 2>&1)" && fail "told again"
+expect_code 1 orlop scale db=2 web=2
+expect "who would share one is refused" "orlop: second-writer: all replicas of web write to the volume files; for shared files, set \`deploy.replicas\` in the Compose file; a database needs a volume for each replica, such as 'files-{{.Task.Slot}}:/data'" "$(grep "replicas of" <<<"$out")"
+expect_code 0 orlop scale db=2 web=2 --allow second-writer:web
+expect_code 0 orlop scale web=3
+grep -q "replicas of" <<<"$out" && fail "told again"
 both() { [ "$(orlop exec -T --index 1 db cat /data/who) $(orlop exec -T --index 2 db cat /data/who)" = "s-db-1 s-db-2" ]; }
 wait_until 20 both || fail "whose volume it is: $(orlop exec -T --index 1 db cat /data/who)"
 expect "the volumes of a service" "s_data-1 s_data-2 " "$(orlop volumes -q db | tr '\n' ' ')"

@@ -10,7 +10,7 @@ cat >compose.yaml <<'YAML'
 services:
   web:
     image: busybox
-    command: [httpd, -f, -h, /named, -r, "v${V:-1}"]
+    command: [httpd, -f, -h, /named, -r, v1]
     stop_signal: SIGKILL
     container_name: site
     ports: ["127.0.0.1:${PORT:-8091}:80"]
@@ -41,7 +41,8 @@ case_same_file_changes_nothing() {
 }
 
 case_update_and_rollback() {
-    V=2 expect_code 0 orlop -p preview up --force-recreate
+    sed 's/-r, v1/-r, v2/' compose.yaml >v2.yaml
+    expect_code 0 orlop -p preview -f v2.yaml up --force-recreate
     has_own_files preview
     expect_code 0 orlop app rollback preview
     expect "the container" preview-site "$(orlop -p preview ps --format '{{.Name}}')"
@@ -78,8 +79,9 @@ case_stays_a_clone_without_volumes() {
     expect_output 1 "bare is a clone of shop" orlop -p bare up --dry-run
 
     expect_code 0 orlop -p bare down -v
-    expect_output 0 "app shop also uses volume uploads" orlop -p bare -f - up <<<'
-        {services: {a: {image: busybox, scale: 0, volumes: ["named:/named"]}}, volumes: {named: {name: uploads}}}'
+    echo '{services: {a: {image: busybox, scale: 0, volumes: ["named:/named"]}}, volumes: {named: {name: uploads}}}' >bare.yaml
+    expect_output 1 "app shop also uses volume uploads" orlop -p bare -f bare.yaml up
+    expect_code 0 orlop -p bare -f bare.yaml up --allow second-writer:uploads
     expect_code 0 orlop -p bare down
 }
 

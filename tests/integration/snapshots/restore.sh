@@ -167,8 +167,10 @@ case_no_room() {
     expect "the plan promised a snapshot" "large large large" "$(words)"
     disk_leave "$ORLOP_STATE_DIR" 200000
     eventually "will not be kept unless it fits" orlop restore --from one --dry-run
-    expect_output 2 "use --yes" orlop restore --from one
-    expect_output 0 "the replaced data was not kept" orlop restore --from one --yes
+    expect_output 1 "add --allow data-loss:shop" orlop restore --from one
+    expect_output 1 "add --allow data-loss:shop" orlop restore --from one --yes
+    expect "the refused restores" "large large large" "$(words)"
+    expect_output 0 "the replaced data was not kept" orlop restore --from one --allow data-loss:shop
     expect "the plan warned" "one one one" "$(words)"
     rm "$ORLOP_STATE_DIR/filler"
     eventually "no rollback or move to accept" orlop restore --accept
@@ -211,11 +213,20 @@ only_one_is_left() { [ "$(temporary)" = "$in_use" ]; }
 case_temporary_snapshots() {
     wait_until 180 only_one_is_left || fail "temporary snapshots: $(temporary)"
     write nine
+    expect_code 0 orlop -f compose.yaml -f - up <<<'services: {db: {environment: {A: changed}}}'
+    echo y >waiting
+    eventually "has changed since this plan was made" cat waiting.out
+    expect "the data after an outdated plan" "nine nine nine" "$(words)"
+    wait_until 60 eval '! temporary' || fail "temporary snapshots: $(temporary)"
+
+    # The name that the plan offers is taken before the answer.
     local offered
-    offered=$(grep -o 'shop-before-restore-[0-9-]*' waiting.out)
+    script -qec "exec $ORLOP_BUILD/cli/orlop restore --from one.file" /dev/null <>waiting >second.out &
+    eventually 'Continue\?' cat second.out
+    offered=$(grep -o 'shop-before-restore-[0-9-]*' second.out)
     orlop snapshot ls -q | grep -qx "$offered" || expect_code 0 orlop snapshot create --name "$offered"
     echo y >waiting
-    eventually "to get the replaced data back" cat waiting.out
+    eventually "to get the replaced data back" cat second.out
     expect "the data" "one one one" "$(words)"
     expect_empty "temporary snapshots" temporary
 }

@@ -57,7 +57,8 @@ VERSION=2 expect_code 0 orlop up
 mark 3 a b
 expect_code 0 orlop restore --from "$of_b" --no-snapshot --yes
 expect "one service" "3 3 3 2 2 2, 2" "$(marks), $(version)"
-expect_code 0 orlop restore --from one --no-snapshot --yes
+expect_output 1 "old-credential: a gets an earlier value of variable VERSION" orlop restore --from one --no-snapshot --yes
+expect_code 0 orlop restore --from one --no-snapshot --yes --allow old-credential:VERSION
 expect "all, with the revision" "1 1 1 1 1 1, 1" "$(marks), $(version)"
 expect_code 0 orlop down -v
 expect_code 0 env -C / "$ORLOP_BUILD/cli/orlop" restore --from one --no-snapshot --yes
@@ -71,7 +72,7 @@ expect_code 0 orlop snapshot create --name broken
 sed -i '/healthcheck/d' compose.yaml
 VERSION=4 expect_code 0 orlop up
 mark 4 a b
-expect_code 6 orlop restore --from broken --no-snapshot --yes --wait-timeout 1
+expect_code 6 orlop restore --from broken --no-snapshot --yes --wait-timeout 1 --allow old-credential:VERSION
 expect_match "the way out" "orlop (restore t --undo|why t)" "$out"
 is_kept() { orlop why t | grep -q 'files from before the rollback are kept'; }
 wait_until 30 is_kept || fail "why: $(orlop why t)"
