@@ -90,7 +90,7 @@ async function mergeAndPromote() {
 
   await menu("Sources");
   await follow(page, "staging");
-  await see(page, /^Last deployed commit: \w+ Merge pull request/);
+  await see(page, /^Serving commit:\s+\w+ Merge pull request/);
   await hasState("current");
   await press(page, "Promote a release");
   await see(dialog, "Merge pull request");
@@ -125,7 +125,7 @@ async function findTracebackAndRollBack() {
   await see(page, "web: rolling back to revision 1");
   await reloadUntil(site, "http://shop.localhost/", /Hello, version 1\s+Real kettle/);
   await hasState("changed");
-  assert.equal(await page.getByText(/^Last deployed commit/).count(), 0);
+  await page.getByText(/^Serving commit:.*Merge pull request/).waitFor({ state: "detached" });
   await follow(page, "View app");
   await see(page.getByRole("list", { name: "Deployments in this period" }), /rollback|rolled back/);
   await see(page, /^These charts start at/);
@@ -187,7 +187,7 @@ async function approval(admin) {
   await go(admin, "sources/blog");
   await admin.getByRole("button", { name: /^Approve commit/ }).click();
   await press(admin.getByRole("dialog"), "Approve");
-  await see(page, /^Last deployed commit: \w+ Use an imported image/);
+  await see(page, /^Serving commit:\s+\w+ Use an imported image/);
   await press(page, "Remove the source of blog");
   await press(dialog, "Remove");
   await see(page, "blog: removed the source");
@@ -213,11 +213,28 @@ async function failedMigration() {
   await go(page, "sources/staging");
   await see(page.getByRole("article").filter({ hasText: "Add a bad migration" }), "rollout-failed");
   await hasState("rollout-failed");
-  assert.equal(await page.getByText(/^Last deployed commit/).count(), 0);
+  await see(page, /^Serving commit:\s+\w+ Merge pull request/);
+  const serving = page.getByRole("article").filter({ has: page.getByText(/^serving /) });
+  await see(serving, "Merge pull request");
+  assert.equal(await serving.count(), 1);
   await press(page, "Promote a release");
   await see(dialog, /^The source of staging is in the state rollout-failed/);
   await see(dialog, "Merge pull request");
   await examine(page, "promote-after-failure");
+  await press(dialog, "Cancel");
+}
+
+async function failedReleaseIsNotCurrent() {
+  await menu("Sources");
+  await see(page.getByRole("row", { name: /^staging / }), "Merge pull request");
+
+  const [failed, accepted] = JSON.parse(orlop("app history staging --format json"));
+  const revision = (one) => page.getByRole("article", { name: `Revision ${one.revision}`, exact: true });
+  await go(page, "apps/staging/revisions");
+  await see(revision(accepted).getByRole("heading"), /current$/);
+  await see(revision(failed), "Add a bad migration");
+  assert.doesNotMatch(await revision(failed).getByRole("heading").innerText(), /current/);
+  await see(page.locator(".head"), `revision ${accepted.revision},`);
 }
 
 try {
@@ -232,6 +249,7 @@ try {
   await approval(admin);
   await previewSettings(admin);
   await failedMigration();
+  await failedReleaseIsNotCurrent();
   assert.deepEqual(complaints, []);
 } catch (error) {
   for (const one of [forge, page]) console.log(one.url(), "shows:", await one.locator("body").innerText());

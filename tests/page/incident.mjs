@@ -90,7 +90,7 @@ async function rollBack() {
   await see(dialog, /^\+ .*shop:6$/);
   await dialog.getByLabel("Target").selectOption("3");
   await see(dialog, /^\+ .*shop:3$/);
-  await dialog.getByRole("checkbox", { name: /Code only/, checked: true }).waitFor();
+  await dialog.getByRole("checkbox", { name: /Code only/, checked: false }).waitFor();
   await examine(page, "rollback", "dark");
   await press(dialog, "Cancel");
   await press(page, "Roll back shop to revision 1");

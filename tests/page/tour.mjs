@@ -100,6 +100,49 @@ async function breakAndRollBack() {
   assert.match(orlop("why -p shop web"), /web: 1 of 1 replicas are ready$/);
 }
 
+const box = {
+  image: "redis",
+  entrypoint: ["sleep", "1d"],
+  stop_signal: "SIGKILL",
+  deploy: { update_config: { monitor: "1ms" } },
+};
+const db = { ...box, volumes: ["data:/data"] };
+const notes = (services, data = {}) => JSON.stringify({ name: "notes", services, volumes: { data } });
+
+async function scaleOnOneVolume() {
+  orlop("up -f", notes({ db }));
+  await go(page, "apps/notes");
+  await press(page, "Scale db");
+  await dialog.getByRole("spinbutton").fill("2");
+  await press(dialog, "Scale");
+  await see(dialog, /^Harmful: all replicas of db write to the volume data/);
+  expectComplaints(/status of 409/);
+  assert.equal(JSON.parse(orlop("app history notes --format json")).length, 1);
+  await examine(page, "consequence");
+  await press(dialog, "Scale anyway");
+  await see(service("db"), "2 of 2 ready");
+  orlop("scale -p notes db=1");
+}
+
+async function planIsWhatGetsDeployed() {
+  const plan = page.getByRole("region", { name: "Dry run" });
+  await go(page, "deploy");
+  await editor.fill(notes({ db }, { name: "shop_data" }));
+  await press(page, "Dry run");
+  await see(plan, /^Harmful: .*shop_data/);
+  await editor.fill(notes({ db: { ...db, hostname: "renamed" } }));
+  await press(page, "Dry run");
+  await see(plan, /^Warning: .*db/);
+
+  orlop("up -f", notes({ db, added: box }));
+  await press(page, "Deploy notes");
+  await see(plan, /notes has changed since this plan was made/);
+  expectComplaints(/status of 409/);
+  assert.equal(running("-p notes added"), 1);
+  assert.notEqual(orlop("exec -p notes db hostname"), "renamed");
+  orlop("down -v -p notes");
+}
+
 async function terminalAndLogs() {
   await go(page, "containers/shop-redis-1/terminal");
   const loaded = () =>
@@ -289,6 +332,8 @@ try {
   await deploy();
   await scaleByKeyboard();
   await breakAndRollBack();
+  await scaleOnOneVolume();
+  await planIsWhatGetsDeployed();
   await terminalAndLogs();
   await markupStaysText();
   await variables();

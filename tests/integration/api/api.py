@@ -238,11 +238,12 @@ def check_deploy():
     same("the command line makes the same of it", done["revision"], admin("app-spec?app=sent")["revision"])
     done = deploy(changes={".env": "WORD=second"})[1]
     says(b"second yes noted\n")
-    foreseen = admin("rollback", {"app": "sent", "dry_run": True})
+    refused("a rollback keeps variables", 404, "differs only in variables", admin.ask("rollback", {"app": "sent"}))
+    foreseen = admin("rollback", {"app": "sent", "all": True, "dry_run": True})
     same("a rollback's dry run", (True, ["recreated", "kept"]), (foreseen["changed"], [c["what"] for c in foreseen["changes"]]))
-    same("it names the variable", 1, sum("earlier values of variables of box" in text for text in foreseen["warnings"]))
+    same("it names the variable", 1, sum("box gets an earlier value of variable WORD" in text for text in foreseen["warnings"]))
     same("it changes nothing", done["revision"], admin("app-spec?app=sent")["revision"])
-    done = admin("rollback", {"app": "sent"})
+    done = admin("rollback", {"app": "sent", "all": True})
     same("it had the same target", foreseen["as_revision"], done["as_revision"])
     says(b"first yes noted\n")
 
@@ -252,7 +253,7 @@ def check_deploy():
     same("another service's config", [], admin("rollback", {"app": "sent", "to": first, "services": ["night"], "dry_run": True})["warnings"])
     for more in ({"dry_run": True}, {"services": ["box"]}):
         done = admin("rollback", {"app": "sent", "to": first, **more})
-        same("a restored config", 1, sum("earlier value of config note" in text for text in done["warnings"]))
+        same("a config goes back like code", (True, []), (done["changed"], done["consequences"]))
     says(b"first yes noted\n")
 
     wrong = edited("    env_file", "    ports: [x]\n    env_file")

@@ -84,7 +84,7 @@ case_deploy_token() {
     expect "the history" ci "$(ci app history shop --format json | jq -r '.[0].user')"
     compose shop 3 'ports: ["8080:80"]' && expect_code 0 ci up
     expect_output 0 "^hello" ci exec web echo hello
-    for keys in ps logs why restart "app history shop" "app rollback shop -d" "run --rm -T web true"; do
+    for keys in ps logs why restart "app history shop" "app rollback shop -d --allow wider-access:web" "run --rm -T web true"; do
         # shellcheck disable=SC2086 # several words
         expect_code 0 ci $keys </dev/null
     done
@@ -165,7 +165,7 @@ case_access_is_that_of_the_administrators_last_deployment() {
     local scaled
     scaled=$(ci app history old --format json | jq '.[0].revision')
     compose old 10 'ports: ["8000-8010:80"]' && expect_code 0 ci up -d
-    expect_code 0 ci app rollback old -d --to "$scaled"
+    expect_code 0 ci app rollback old -d --to "$scaled" --allow wider-access:web # the accepted release may still be the one without ports
     expect_code 0 orlop down
 }
 

@@ -27,8 +27,9 @@ read_webhook() {
     expect_code 0 orlop source webhook "$1"
     hook=$(awk '/^URL:/ {print $2}' <<<"$out") secret=$(awk '/^Secret:/ {print $2}' <<<"$out")
 }
+# finish APP [OPTION...]
 finish() {
-    expect_code 0 orlop source rm "$1"
+    expect_code 0 orlop source rm "$@"
     has_previews "$1" ''
     expect_code 0 orlop -p "$1" down -v
     expect_absent "leftovers" "$1" eval 'orlop app ls; orlop source ls; orlop volume ls; orlop route ls'
@@ -178,7 +179,12 @@ case_limit_and_simultaneous_webhooks() {
     runs_commit full-pr-1
     forge_pull 1 "closed branch Renamed" && notify
     has_previews full pr-2
-    finish full
+
+    echo "== removing the source would delete the preview"
+    expect_output 1 "data-loss: preview full-pr-2 .* is deleted with its volumes" orlop source rm full
+    expect_match "the remedy" "add --allow data-loss:full$" "$out"
+    expect "the source and the preview" "full [pr-2]" "$(field full .app) $(previews full)"
+    finish full --allow data-loss:full
 }
 
 case_gitlab_and_changes_of_the_source() {
@@ -219,7 +225,8 @@ case_gitlab_and_changes_of_the_source() {
     echo "== in another repository, 1 is from a fork"
     forge_repository other && compose '' && forge_push refs/heads/main refs/merge-requests/1/head && echo 500 >"$forge/fault"
     forge_pull 1 "open fork Foreign"
-    expect_code 0 add lab gitlab --replace
+    expect_output 1 "data-loss: preview lab-pr-1 " add lab gitlab --replace
+    expect_code 0 add lab gitlab --replace --allow data-loss:lab
     expect_empty "the preview's source" field lab-pr-1 .app
     has_previews lab ''
     finish lab
@@ -255,7 +262,7 @@ case_previews_have_their_own_key() {
     expect_output 7 "previews share one key" orlop source key --rotate vault-pr-1
     expect_code 0 orlop source key --previews --rotate vault
     expect "the original's key" "$key" "$(orlop source key vault 2>/dev/null)"
-    finish vault
+    finish vault --allow data-loss:vault
 }
 
 run_cases "$@"

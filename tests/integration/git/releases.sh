@@ -50,6 +50,18 @@ case_run_after_a_rollback() {
     expect_code 0 orlop -p back run --rm -T web test ! -e /bad </dev/null
 }
 
+case_lists_name_the_serving_commit() {
+    start listed
+    local serving=$commit
+    compose 2 old && sed -i 's/until nc db.*done"/exit 3"/' compose.yaml && push "a migration that fails"
+    expect_code 6 orlop source sync listed --wait
+    expect "the version" 1 "$(variable listed-web-1 VERSION)"
+    expect_output 0 "^listed .* rollout-failed .* ${commit:0:7} +${serving:0:7} " orlop source ls
+    expect "the source" "$commit $serving" "$(orlop source ls --format json | jq -r '.[] | select(.app == "listed") | .head + " " + .deployed.id')"
+    expect_output 0 "^listed .* ${serving:0:7}" orlop app ls
+    expect "the serving revisions" 1 "$(orlop app history listed --format json | jq '.[] | select(.serving).revision')"
+}
+
 case_new_volume_is_migrated() {
     start staging
     compose 2 old && deploy staging && serves staging 2

@@ -82,8 +82,6 @@ case_broken_commit_and_force_push() {
     wait_until 60 no_problems broken || fail "$(problems broken)"
     compose "\${PASSWORD}" && push "a variable of a .env that Git ignores"
     expect_output 3 "rejected: .*PASSWORD.*not set" orlop source sync broken
-    compose 3 && sed -i 's/{VERSION: "3"}/[VERSION]/' compose.yaml && push "the same, passed through"
-    expect_output 3 "would lose its variable VERSION" orlop source sync broken
     compose 3 'image: "localhost:5000/missing"' && push "an image that cannot be pulled"
     expect_output 3 "missing" orlop source sync broken
     serves broken 2

@@ -180,6 +180,32 @@ case_waits_for_the_image_from_ci() {
     finish late
 }
 
+case_old_image_waits_by_default() {
+    local image='image: "localhost:5000/plain:main", build: web' labelled
+    registry_put registry 5000 "oci-archive:$images/busybox.tar" plain:main
+    repository plain && mkdir web && echo 'FROM scratch' >web/Dockerfile && compose 1 "$image" && push first
+    expect_code 0 add plain --every 1s
+    compose 2 "$image" && push "the same build context"
+    expect_output 0 "commit ${commit:0:7} serves" orlop source sync --wait plain
+
+    echo "-- new code, and the same image without a label"
+    echo 3 >web/code && compose 3 "$image" && push "new code"
+    eventually '^waiting .*plain:main is still the image of an earlier commit' state plain
+    expect_code 0 in_version plain 2 true
+    ci_push plain:main "$commit"
+    expect_output 0 "commit ${commit:0:7} serves" orlop source sync --wait plain
+
+    echo "-- new code, and the label of the previous commit"
+    labelled=$commit
+    echo 4 >web/code && compose 4 "$image" && push "newer code"
+    eventually "^waiting .*image of commit ${labelled:0:7}, not of ${commit:0:7}" state plain
+    expect "the serving commit" "$labelled" "$(field plain .deployed.id)"
+    expect_code 0 in_version plain 3 true
+    ci_push plain:main "$commit"
+    expect_output 0 "commit ${commit:0:7} serves" orlop source sync --wait plain
+    finish plain
+}
+
 case_github_and_gitlab_mocks() {
     local api=https://localhost:8443 trust=(--ca "$test_dir/certs/ca.crt" --status-token "$test_dir/status_token")
     requests() { cat "$test_dir/statuses"; }

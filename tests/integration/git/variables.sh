@@ -53,6 +53,53 @@ case_variables_stand_in_for_ignored_files() {
     expect_code 0 orlop -p shop down
 }
 
+case_new_password_after_a_rollback() {
+    repository back
+    expect_code 0 orlop -p back env set PASSWORD=old-1
+    compose 'environment: [FLAG, PASSWORD], hostname: good' && push good && add_approved back
+    expect_code 0 orlop source sync back --wait
+    expect_code 0 orlop -p back env set FLAG=on
+    compose 'environment: [FLAG, PASSWORD], hostname: bad' && push bad
+    expect_code 0 orlop source sync back --wait
+    expect_code 0 orlop app rollback back
+
+    expect_output 0 "orlop promote back back$" orlop -p back env set PASSWORD=new-2
+    expect_code 0 orlop promote back back --yes
+    expect_output 0 '^good on new-2$' orlop -p back exec -T web sh -c 'echo $(hostname) $FLAG $PASSWORD' </dev/null
+    expect_code 0 orlop -p back down
+}
+
+case_passed_variable_is_removed() {
+    repository passed
+    compose 'environment: [DEBUG]' && push first
+    DEBUG=shell expect_code 0 orlop -p passed up
+    expect_output 3 "web would lose its variable DEBUG" add passed
+    expect_code 0 orlop -p passed env set DEBUG=1
+    expect_code 0 orlop source sync passed --approve "$commit" --wait
+    eventually '^1$' variable passed-web-1 DEBUG
+
+    expect_code 0 orlop -p passed env rm DEBUG --deploy
+    push "a later commit"
+    expect_code 0 orlop source sync passed --wait
+    expect_absent "the environment" '^DEBUG' orlop -p passed exec -T web env </dev/null
+    expect_code 0 orlop -p passed down
+}
+
+case_only_secret_words_are_redacted() {
+    repository words
+    expect_code 0 orlop -p words env set NODE_ENV=production DB_HOST=redis DEBUG=true PASSWORD=swordfish
+    compose 'env_file: production.env' && push "a missing file"
+    expect_output 3 "--path production.env" add words
+    compose '' '  redis: {image: busybox, read_only: maybe, environment: [DB_HOST, DEBUG]}' && push "an invalid value"
+    expect_output 3 "services.redis.read_only.*true or false" orlop source sync words
+
+    compose 'stop_grace_period: "${PASSWORD}"' && push "an error that quotes the password"
+    expect_output 3 'stop_grace_period.*\*\*\*' orlop source sync words
+    expect_empty "the error" grep swordfish <<<"$out"
+    expect_absent "the log and the list" swordfish eval 'orlop source logs words && orlop source ls --format json'
+    expect_code 0 orlop source rm words
+}
+
 case_worker_is_invisible() {
     repository paths
     compose 'volumes: ["${HOME}/shop:/data"]' && push home

@@ -79,18 +79,18 @@ expect_empty "expired" releases --revision 1 brief
 expect_empty "a later period" notes --since 2100-01-01 brief
 
 echo "== failed revisions"
-cat >flaky.yaml <<'EOF'
+cat >flaky.template <<'EOF'
 x-box: &box {image: busybox, network_mode: none, stop_signal: SIGKILL}
 services:
-  migrate: {<<: *box, command: [test, $R, -ne, "3"]}
+  migrate: {<<: *box, command: [test, "RELEASE", -ne, "3"]}
   web:
     <<: *box
-    command: [sh, -c, "echo release $R; test $R -ne 2 && touch /ok && exec sleep inf"]
+    command: [sh, -c, "echo release RELEASE; test RELEASE -ne 2 && touch /ok && exec sleep inf"]
     healthcheck: {test: [CMD, test, -e, /ok], interval: 1h, start_period: 1h, start_interval: 100ms}
     deploy: {update_config: {monitor: 1ms, failure_action: rollback}}
     depends_on: {migrate: {condition: service_completed_successfully}}
 EOF
-flaky() { R=$2 expect_code "$1" ask -p flaky -f flaky.yaml up; }
+flaky() { sed "s/RELEASE/$2/g" flaky.template >flaky.yaml && expect_code "$1" ask -p flaky -f flaky.yaml up; }
 flaky 0 1
 flaky 6 2
 has_prefixes() { [ "$(ask -p flaky logs --since 1d web | tr -s ' ' | LC_ALL=C sort -u | paste -sd ,)" = "flaky-web-1 (rev 2) | release 2,flaky-web-1 | release 1" ]; }

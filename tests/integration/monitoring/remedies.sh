@@ -34,7 +34,7 @@ YAML
 
 # The state in which these would succeed is that of their own tests. Here they must find their subject, and name what it lacks.
 declare -A lacks=([recover]='nothing to recover' [failover]=standby ['source sync']='git: ' ['source logs']='no log yet'
-    ['node demote']='not a scheduler' ['node rm']='is up|drain' ['app rollback']='may be a database.*name the service')
+    ['node demote']='not a scheduler' ['node rm']='is up|drain')
 
 # paste APP TENANT CODE-PATTERN
 paste() {

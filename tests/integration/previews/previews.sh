@@ -94,7 +94,7 @@ case_data_hosts_and_variables() {
 case_no_revision_has_the_originals_secrets() {
     expect_output 0 test orlop app diff shop-a --from 1 --to 2 --show-values
     expect_absent "the first revision" real echo "$out"
-    expect_code 0 orlop app rollback shop-a --to 1
+    expect_code 0 orlop app rollback shop-a web --to 1 --all
     expect_empty "its containers" orlop -p shop-a ps -q
     expect_output 0 " a +empty " orlop preview ls
     with 'command: ["false"], restart: "no"'
@@ -116,7 +116,7 @@ case_updates_keep_the_data_and_ignore_the_limit() {
     expect_output 1 "limit of 2" orlop preview up c
     V=2 expect_code 0 orlop preview up a
     expect "the update" "2 preview" "$(in_app shop-a 'echo $V $(cat /data/rows)')"
-    expect_code 0 orlop app rollback shop-a
+    expect_code 0 orlop app rollback shop-a --all
     eventually '^preview$' get shop-a.pre.test rows
     expect_code 0 orlop preview rm b
     expect_nothing_left shop-b

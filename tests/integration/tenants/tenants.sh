@@ -251,7 +251,7 @@ as_tenant acme -f deaf.yaml down -d >/dev/null 2>&1 || fail "down of deaf"
 says "quota of tasks of tenant acme: 3 of 2; 2 in use, including deaf-a-1, still being removed" 1 as_tenant acme scale web=2
 expect "tasks that are there" 2/2 "$(as_tenant acme tenant ls --format '{{.Tasks}}')"
 as_tenant acme -f deaf.yaml down -t 0 >out 2>&1 || fail "down again, with less patience: $(cat out)"
-as_tenant acme scale web=2 >out 2>&1 || fail "scale when there is room again: $(cat out)"
+as_tenant acme scale web=2 --allow second-writer:web >out 2>&1 || fail "scale when there is room again: $(cat out)"
 
 # It goes, and the others stay.
 says "tenant acme has apps: \`orlop --tenant acme down -p shop\`" 1 on 1 orlop tenant rm acme
