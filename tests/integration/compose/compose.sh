@@ -82,7 +82,7 @@ expect "exec leaves a loop its input" "a b c" "$(xargs <echoed)"
 awaited down -t 0 2>/dev/null || fail "down"
 
 # --- what would change, and what has
-echo A=1 >env
+echo A=1 >./env
 cat >compose.yaml <<'YAML'
 name: ci
 services:
@@ -97,7 +97,7 @@ orlop up >/dev/null 2>&1 || fail "up"
 docker logs -f web >followed </dev/null &
 followed=$!
 wait_until 20 grep -q begins followed || fail "logs -f shows nothing"
-echo A=2 >env
+echo A=2 >./env
 expect "dry run of a change" " DRY-RUN MODE -  Container ci-web-1  Recreated on $on: environment changed
  DRY-RUN MODE -  Container ci-db-1  Unchanged on $on" "$(orlop up --dry-run 2>&1)"
 expect_match "restart" "has changed for web: run" "$(orlop restart web 2>&1)"

@@ -4,7 +4,7 @@
 export ORLOP_NODE=first
 . "$(dirname "$0")/../../lib/node.sh"
 cd "$test_dir" || exit 1
-runs() { orlop ps -p kept --format json >ps && [ "$(grep -c '"state": *"running"' ps)" = 3 ]; }
+runs() { orlop ps -p kept --format json >./ps && [ "$(grep -c '"state": *"running"' ps)" = 3 ]; }
 for release in "$test_root"/tests/integration/upgrade/stored/*.tar.xz; do
     mkdir "$ORLOP_STATE_DIR" && tar -C "$ORLOP_STATE_DIR" -xJf "$release" || fail "$release"
     node_start
