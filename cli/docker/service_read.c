@@ -113,9 +113,7 @@ static json_t *convert_update_config(const json_t *from) {
                                  "max_failure_ratio",
                                  json_number_value(swarm_json_get_path(from, "MaxFailureRatio"))));
     create_set(out, "failure_action", json_string(*action ? action : "pause"));
-
-    /* Docker's CLI sends stop-first by default, so it does not show that the user accepts downtime. */
-    if (*order && !str_eq(order, "stop-first")) create_set(out, "order", json_string(order));
+    if (*order) create_set(out, "order", json_string(order));
 
     for (size_t i = 0; i < array_len(times); i++)
         if (schema_integer(from, times[i][0]))

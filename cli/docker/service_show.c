@@ -246,12 +246,15 @@ static json_t *mode(const Orlop__Service *s) {
 static json_t *render_update_config(const Orlop__UpdateConfig *u) {
     static const char *const actions[] = {"pause", "continue", "rollback"};
     if (!u) return json_null();
+
+    /* Docker has no word for Orlop's default, and either of its two would be sent back as the user's choice. */
+    const char *order = u->start_first ? "start-first" : u->stop_first ? "stop-first" : "";
     return json_pack(
         "{s:i, s:o, s:s, s:o, s:f, s:s}", "Parallelism", (int) u->parallelism, "Delay",
         nanoseconds(u->delay_ms), "FailureAction",
         actions[(size_t) u->failure_action < array_len(actions) ? u->failure_action : 0], "Monitor",
         nanoseconds(u->monitor_ms), "MaxFailureRatio", u->max_failure_permille / 1000.0, "Order",
-        u->start_first ? "start-first" : "stop-first");
+        order);
 }
 
 static json_t *endpoint(const Orlop__Service *s) {

@@ -17,6 +17,7 @@ const char *const consequence_kind_names[] = {
     [CONSEQUENCE_WIDER_ACCESS] = "wider-access",
     [CONSEQUENCE_OLD_SOFTWARE] = "old-software",
     [CONSEQUENCE_OTHER_PROJECT] = "other-project",
+    [CONSEQUENCE_STARTS_STOPPED] = "starts-stopped",
     [CONSEQUENCE_DOWNTIME] = "downtime",
     [CONSEQUENCE_NOTICE] = "notice",
 };

@@ -13,9 +13,10 @@ enum consequence_kind {
     CONSEQUENCE_SECOND_WRITER,  /* that the Compose file does not declare */
     CONSEQUENCE_OLD_CREDENTIAL, /* a value that was replaced returns */
     CONSEQUENCE_WIDER_ACCESS,
-    CONSEQUENCE_OLD_SOFTWARE,  /* on data that a newer version has written */
-    CONSEQUENCE_OTHER_PROJECT, /* an unrelated app of the same name is replaced */
-    CONSEQUENCE_DOWNTIME,      /* this and the next are only reported */
+    CONSEQUENCE_OLD_SOFTWARE,   /* on data that a newer version has written */
+    CONSEQUENCE_OTHER_PROJECT,  /* an unrelated app of the same name is replaced */
+    CONSEQUENCE_STARTS_STOPPED, /* a service that a user has stopped */
+    CONSEQUENCE_DOWNTIME,       /* this and the next are only reported */
     CONSEQUENCE_NOTICE,
 };
 

@@ -22,12 +22,17 @@ const Orlop__Service *revisions_find_service(const Orlop__App *app, const char *
     return NULL;
 }
 
+bool revisions_services_equal(const Orlop__Service *a, const Orlop__Service *b) {
+    Orlop__Service x = *a; /* shallow: packed and dropped */
+    x.origin = b->origin;
+    return revisions_messages_equal(&x.base, &b->base);
+}
+
 static bool equal_except_replicas(const Orlop__Service *a, const Orlop__Service *b) {
     if (!a || !b) return a == b;
-    Orlop__Service x = *a; /* shallow: packed and dropped */
+    Orlop__Service x = *a;
     x.replicas = b->replicas;
-    x.origin = b->origin; /* it changes nothing that runs */
-    return revisions_messages_equal(&x.base, &b->base);
+    return revisions_services_equal(&x, b);
 }
 
 static bool equal_except_services(const Orlop__App *a, const Orlop__App *b) {

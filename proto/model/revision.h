@@ -9,6 +9,8 @@
 
 /* Without the memory to compare them, messages count as different. */
 bool revisions_messages_equal(const ProtobufCMessage *a, const ProtobufCMessage *b);
+/* Ignores their origins, which change nothing that runs. */
+bool revisions_services_equal(const Orlop__Service *a, const Orlop__Service *b);
 const Orlop__Service *revisions_find_service(const Orlop__App *app, const char *name); /* or NULL */
 /* The secret that DEF mounts at PATH, or NULL. */
 const Orlop__ContentUse *revisions_find_secret_at(const Orlop__Service *def, const char *path);

@@ -214,8 +214,7 @@ static int add_service_changes(struct dry *y, const struct state *s, const char 
     int r = add_replica_changes(y, s, name);
     if (r < 0 || !y->apply || !y->before) return r;
     if ((was && was->schedule) || (is && is->schedule)) return add_scheduled_job_change(y, was, is);
-    if (!was || !is || first == y->m.n_changes || revisions_messages_equal(&was->base, &is->base))
-        return 0;
+    if (!was || !is || first == y->m.n_changes || revisions_services_equal(was, is)) return 0;
     return note_in_place_changes(y, y->m.changes[first]);
 }
 

@@ -13,6 +13,7 @@
 #include "scheduler/session/agents.h"
 #include "scheduler/session/path_faults.h"
 #include "scheduler/state/admission/only_copy.h"
+#include "scheduler/state/apply/apply.h"
 #include "scheduler/state/data/data_inventory.h"
 #include "scheduler/state/network/net.h"
 #include "scheduler/state/persist/state_codec.h"
@@ -249,13 +250,12 @@ void api__node_inspect(struct sched *s, struct bus_stream *stream, const Protobu
     arena_fini(&a);
 }
 
-/* Refuses to lose what only the leader knows of. Apply checks all other data. */
+/* Apply's refusal comes before those of the consequences, because no consent overcomes it. Then refuses to lose what
+ * only the leader knows of. */
 static int admit_node_removal(const struct sched *s, const struct node *n, struct err *why) {
     auto_strv struct strv list = {0};
-    int r = only_copy_list(n, &list);
-
-    /* In these cases apply refuses, and has the more specific advice. */
-    if (!r && (n->up || list.n)) return 0;
+    int r = apply_admits_node_removal(&s->state, n, false, why);
+    if (r < 0) return r;
 
     feature_each (f, list_only_on) r = r ? r : f->list_only_on(s, n, &list);
     return r < 0 ? err_say(why, r, "out of memory") : only_copy_check_list(n, &list, why);

@@ -156,17 +156,38 @@ int source_report_sync(Orlop__SourceInfo *m) {
     return report_rejection(m);
 }
 
+/* 0 means no limit, so a limit that has passed is 1. */
+static uint32_t time_left_s(uint32_t timeout_s, int64_t start_ms) {
+    const int64_t left_s = timeout_s - (clock_mono_ms() - start_ms) / 1000;
+    if (!timeout_s) return 0;
+    return left_s > 1 ? (uint32_t) left_s : 1;
+}
+
+/* Waiting for CI can take an hour, so the user learns what the command waits for. */
+static int call_sync(struct client *c, const Orlop__SourceSyncRequest *q, struct arena *a,
+                     Orlop__SourceInfo **ret) {
+    const int64_t start_ms = clock_mono_ms();
+    Orlop__SourceSyncRequest request = *q;
+    request.report_waiting = true;
+    const int r = client_call(c, ORLOP__SOURCE_METHOD__SOURCE_SYNC, &request, a, ret);
+    if (r || !str_eq((*ret)->state, "waiting") || awaits_promotion(*ret)) return r;
+
+    render_message("Waiting for CI: %s", render_printable((*ret)->detail));
+    request.report_waiting = false;
+    request.timeout_seconds = time_left_s(q->timeout_seconds, start_ms);
+    return client_call(c, ORLOP__SOURCE_METHOD__SOURCE_SYNC, &request, a, ret);
+}
+
 int source_sync_and_report(struct client *c, const Orlop__SourceSyncRequest *q) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__SourceInfo *response;
-    const int r = client_call(c, ORLOP__SOURCE_METHOD__SOURCE_SYNC, q, &a, &response);
+    const int r = call_sync(c, q, &a, &response);
     return r ? r : source_report_sync(response);
 }
 
 int source_wait_for_release(struct client *c, Orlop__SourceInfo *m, uint32_t timeout_s,
                             int64_t start_ms) {
-    const int64_t left_s = timeout_s - (clock_mono_ms() - start_ms) / 1000;
-    if (timeout_s) timeout_s = left_s > 1 ? (uint32_t) left_s : 1; /* 0 would mean no limit */
+    timeout_s = time_left_s(timeout_s, start_ms);
     fflush(stdout);
     if (awaits_promotion(m))
         return cli_fail(EXIT_DEPLOYMENT, "%s has no commit to wait for", m->app);
@@ -203,7 +224,7 @@ static int sync_and_wait(struct client *c, const Orlop__SourceSyncRequest *q) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__SourceInfo *response;
     const int64_t start_ms = clock_mono_ms();
-    int r = client_call(c, ORLOP__SOURCE_METHOD__SOURCE_SYNC, q, &a, &response);
+    int r = call_sync(c, q, &a, &response);
     if (!r) r = source_report_sync(response);
     return r ? r : source_wait_for_release(c, response, q->timeout_seconds, start_ms);
 }
@@ -348,7 +369,6 @@ static int source_ls(struct cli *cli, int argc, char **argv) {
                                       .request = &q.base,
                                       .fields = fields,
                                       .app = &q.app,
-                                      .sorted = true,
                                       .after = warn_of_status_errors};
     return list_run(cli, &verb, argc, argv);
 }

@@ -13,6 +13,7 @@ static const struct usage move_usage = {
                "copied while the service runs; it stops only for the final sync. Services that\n"
                "share a volume with it move too.",
     .examples = "orlop move db m2",
+    .may_harm = true,
     .min = 2,
     .max = 2};
 

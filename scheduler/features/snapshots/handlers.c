@@ -214,6 +214,8 @@ static void begin_clone_or_move(struct sched *s, struct bus_stream *stream,
         bus_fail(stream, e, "%s", why.text);
     } else if (begin.swap) {
         begin.swap->id = snapshots_new_swap_id();
+        Orlop__Consent **consent = consent_field(r);
+        if (consent) begin.consent = *consent;
         api__write(s, stream, ORLOP__ENTRY__WHAT_SWAP_BEGIN, &begin.base, id);
     } else {
         bus_respond_pb(stream, &nothing_done.base);

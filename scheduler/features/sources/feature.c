@@ -52,6 +52,10 @@ static const Orlop__StoredSource *find_source(const struct sched *s, struct bus_
     return m;
 }
 
+static int compare_sources(const void *a, const void *b) {
+    return strcmp((*(Orlop__SourceInfo *const *) a)->app, (*(Orlop__SourceInfo *const *) b)->app);
+}
+
 static void source_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const char *app = ((const Orlop__SourceListRequest *) (const void *) req)->app;
     Orlop__SourceList list = ORLOP__SOURCE_LIST__INIT;
@@ -67,6 +71,7 @@ static void source_list(struct sched *s, struct bus_stream *stream, const Protob
         poller_describe(s, m, &rows[n].storage, &rows[n].info);
         infos[list.n_sources++] = &rows[n].info;
     }
+    if (list.n_sources) qsort(infos, list.n_sources, sizeof *infos, compare_sources);
     LIST_TRUNCATE(&list, sources, LIST_FIRST);
     if (rows && infos)
         bus_respond_pb(stream, &list.base);

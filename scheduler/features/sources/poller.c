@@ -48,6 +48,7 @@ struct sync_client {
     struct bus_stream *stream;
     struct sync_wish wish;
     struct timer timeout;
+    bool reports_waiting;
     bool served;  /* by the current cycle */
     bool parked;  /* its cycle has found that an image is missing; it follows the retries */
     bool saw_run; /* a deployment has ended while it waited */
@@ -289,7 +290,7 @@ static void end_poll_cycle(struct watch *w, bool attempted) {
         k->saw_run |= attempted;
         info.attempted = k->saw_run && m->n_runs;
         if (m->n_runs) info.last = info.attempted ? m->runs[0] : &storage.last;
-        k->parked = w->awaits_image && (k->served || k->parked);
+        k->parked = w->awaits_image && !k->reports_waiting && (k->served || k->parked);
         if (k->served && !k->parked) bus_respond_pb(detach_sync_client(k), &info.base);
     }
 }
@@ -658,6 +659,7 @@ void poller_add_sync_client(struct sched *s, const Orlop__SourceSyncRequest *r,
         return;
     }
     k->stream = stream;
+    k->reports_waiting = r->report_waiting;
     k->wish.redeploy = r->redeploy;
     snprintf(k->wish.approved, sizeof k->wish.approved, "%s", r->approve);
     list_add_tail(&w->clients, &k->link);

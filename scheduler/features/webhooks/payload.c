@@ -167,10 +167,19 @@ bool payload_build_signed_post(const struct webhook_payload *l, const Orlop__Sto
     return true;
 }
 
+/* Such a failure says nothing about the event, so dropping it would only lose it and try the next one. */
+static bool receiver_is_unavailable(const struct webhook_result *r) {
+    enum { TOO_MANY_REQUESTS = 429, BAD_GATEWAY = 502, GATEWAY_TIMEOUT = 504 };
+    return !r->status || r->status == TOO_MANY_REQUESTS ||
+           (r->status >= BAD_GATEWAY && r->status <= GATEWAY_TIMEOUT);
+}
+
 int64_t payload_retry_delay_ms(unsigned tries, const struct webhook_result *r) {
     enum { GONE = 410 };
     static const int64_t pauses_s[PAYLOAD_TRIES - 1] = {1, 5, 15, 60, 300, 900, 1800};
-    if (r->status == GONE || !tries || tries >= PAYLOAD_TRIES) return -1;
-    int64_t s = r->retry_after_s > pauses_s[tries - 1] ? r->retry_after_s : pauses_s[tries - 1];
+    if (r->status == GONE || !tries) return -1;
+    if (tries >= PAYLOAD_TRIES && !receiver_is_unavailable(r)) return -1;
+    const int64_t pause_s = pauses_s[tries < PAYLOAD_TRIES ? tries - 1 : PAYLOAD_TRIES - 2];
+    int64_t s = r->retry_after_s > pause_s ? r->retry_after_s : pause_s;
     return s < PAYLOAD_PAUSE_MAX_MS / 1000 ? s * 1000 : PAYLOAD_PAUSE_MAX_MS;
 }

@@ -31,6 +31,9 @@ must_use int apply_admits_scale(const struct state *s, const Orlop__AppScaleRequ
 must_use int apply_admits_run(const struct state *s, const Orlop__AppRunRequest *r,
                               struct err *why);
 
+must_use int apply_admits_node_removal(const struct state *s, const struct node *n, bool force,
+                                       struct err *why);
+
 /* The manifest that R would give A (NULL: a new app), with the services that stay. Shallow, with lists in ARENA. -ENOMEM. */
 must_use int apply_merge_manifest(const struct app *a, const Orlop__AppApplyRequest *r,
                                   struct arena *arena, Orlop__App *ret);

@@ -2,6 +2,7 @@
 /* Node administration: labels, modes, removal and rebalancing. */
 #include <errno.h>
 
+#include "apply.h"
 #include "apply_internal.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
@@ -76,7 +77,8 @@ static const struct task *find_pinned_task(const struct node *n,
     return first && data_pins_task(first, what) ? first : NULL;
 }
 
-static int may_remove(const struct state *s, const struct node *n, bool force, struct err *why) {
+int apply_admits_node_removal(const struct state *s, const struct node *n, bool force,
+                              struct err *why) {
     char what[LOCALITY_TEXT_MAX], name[STATE_NAME_MAX];
     if (state_member_on(s, n->name))
         return err_say(why, -EBUSY, "node %s is a scheduler: `orlop node demote %s` first", n->name,
@@ -121,7 +123,7 @@ static int detach_all_tasks(struct state *s, struct node *n) {
 int apply__node_remove(struct state *s, const Orlop__NodeRemoveRequest *r, struct err *why) {
     struct node *n = state_node(s, r->node);
     if (!n) return err_say(why, -ENOENT, "there is no node %s", r->node);
-    int e = may_remove(s, n, r->force, why);
+    int e = apply_admits_node_removal(s, n, r->force, why);
     if (e < 0) return e;
     if (identities_find(s, n->name)) { /* revoke its certificate */
         Orlop__PrincipalRemoveRequest p = ORLOP__PRINCIPAL_REMOVE_REQUEST__INIT;

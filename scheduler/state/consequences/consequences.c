@@ -11,6 +11,7 @@
 #include "scheduler/state/previews.h"
 #include "scheduler/state/release/app_history.h"
 #include "scheduler/state/release/release.h"
+#include "scheduler/state/rollback/compose.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/state_feature.h"
 
@@ -68,13 +69,17 @@ static void compare_service(const struct manifest_change *c, const Orlop__Servic
     /* A restore replaces the data as well, so that matches its software and its replicas. */
     if (c->cause != SPEC_RESTORE) compare_count(c, svc, next);
     if (!c->before) return;
-    if (c->cause != SPEC_RESTORE) consequences__old_software(c, next);
-    consequences__moved_data(c, next);
+
+    struct manifest_change of_data = *c;
+    of_data.before = rollback_current_spec(c->app, c->before, next->name);
+    if (c->cause != SPEC_RESTORE) consequences__old_software(&of_data, next);
+    consequences__moved_data(&of_data, next);
     consequences__old_secrets(c, next);
 
     /* A deployment states its variables and its access. Going back does not. */
     if (c->cause == SPEC_DEPLOY) return;
     consequences__old_variables(c, next);
+    consequences__old_files(c, next);
     consequences__wider_access(c, next);
 }
 

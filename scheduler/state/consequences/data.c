@@ -81,11 +81,12 @@ void consequences__moved_data(const struct manifest_change *c, const Orlop__Serv
 void consequences__scaling_to_zero(const struct service *svc, struct consequences *list) {
     list_each_entry (const struct task, t, &svc->tasks, service_link) {
         if (t->forget || !unsaved_data_kinds_of_task(t, true)) continue;
-        consequence_add(list, CONSEQUENCE_DATA_LOSS, svc->name,
-                        "`orlop stop` keeps the containers and their data",
-                        "%s has data in its containers, and would start empty after scaling to 0; "
-                        "only a snapshot keeps that data",
-                        svc->name);
+        consequence_add(
+            list, CONSEQUENCE_DATA_LOSS, svc->name,
+            "`orlop stop` keeps the containers, and a named volume keeps the data",
+            "%s has data in its containers, and would start empty after they are removed; "
+            "only a snapshot keeps that data",
+            svc->name);
         return;
     }
 }

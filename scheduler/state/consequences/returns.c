@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Credentials and software that a newer revision had replaced, and that a write brings back. Reports names, never values. */
+#include "proto/model/bind_image.h"
 #include "proto/model/data_mount.h"
 #include "proto/model/origin.h"
 #include "proto/model/revision.h"
@@ -146,6 +147,21 @@ void consequences__old_variables(const struct manifest_change *c, const Orlop__S
     map_fini(&digests);
 
     if (now) compare_environment(c, now->def, next);
+}
+
+/* --- uploaded files -------------------------------------------------------------------------- */
+
+/* A remote client's read-only bind mounts are part of the release, like its images. They may also hold certificates. */
+void consequences__old_files(const struct manifest_change *c, const Orlop__Service *next) {
+    const struct spec_service *now = spec_find(c->before, next->name);
+    for (size_t i = 0; now && i < next->n_mounts; i++) {
+        const Orlop__Mount *m = next->mounts[i], *current = data_mount_at(now->def, m->target);
+        const bool is_uploaded =
+            m->kind == ORLOP__MOUNT__KIND__IMAGE && str_starts(m->source, BIND_IMAGE_PREFIX);
+        if (is_uploaded && current && !str_eq(m->image_digest, current->image_digest))
+            consequence_add(c->list, CONSEQUENCE_NOTICE, next->name, NULL,
+                            "%s gets its earlier files at %.200s", next->name, m->target);
+    }
 }
 
 /* --- software -------------------------------------------------------------------------------- */

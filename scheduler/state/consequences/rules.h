@@ -30,6 +30,7 @@ void consequences__node_leaves(const struct node *n, bool is_removed, struct con
 /* returns.c */
 void consequences__old_secrets(const struct manifest_change *c, const Orlop__Service *next);
 void consequences__old_variables(const struct manifest_change *c, const Orlop__Service *next);
+void consequences__old_files(const struct manifest_change *c, const Orlop__Service *next);
 void consequences__old_software(const struct manifest_change *c, const Orlop__Service *next);
 
 /* access.c */

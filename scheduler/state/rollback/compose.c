@@ -54,16 +54,18 @@ static bool is_serving(const struct app *a, const struct spec_service *def) {
     return false;
 }
 
-/* The manifest that has the current definition of SERVICE. A rollback abandons the candidate, but not the data that its
- * containers have begun to write. */
-static const struct spec *current_spec(const struct composer *c, const char *service) {
-    const struct app *a = c->in->app;
+const struct spec *rollback_current_spec(const struct app *a, const struct spec *accepted,
+                                         const char *service) {
     const struct spec_service *running = spec_find(a->spec, service);
-    if (!running) return c->in->accepted;
+    if (!running) return accepted;
 
     const bool has_new_data = is_ready_made_with_data(a, running) ||
-                              data_mount_find_moved(a->spec->app, c->in->accepted->app, service);
-    return has_new_data && is_serving(a, running) ? a->spec : c->in->accepted;
+                              data_mount_find_moved(a->spec->app, accepted->app, service);
+    return has_new_data && is_serving(a, running) ? a->spec : accepted;
+}
+
+static const struct spec *current_spec(const struct composer *c, const char *service) {
+    return rollback_current_spec(c->in->app, c->in->accepted, service);
 }
 
 static Orlop__Service *keep_service(struct composer *c, const struct spec *current,

@@ -13,6 +13,11 @@ struct rollback_input {
     enum rollback_mode { ROLLBACK_FILE, ROLLBACK_CODE, ROLLBACK_ALL } mode;
 };
 
+/* The manifest that has the current definition of SERVICE. A rollback abandons the candidate, but not the data that its
+ * containers have begun to write. */
+const struct spec *rollback_current_spec(const struct app *a, const struct spec *accepted,
+                                         const char *service);
+
 /* Sets RET's manifest, and notes the services that do not go back. -ENOMEM. */
 must_use int rollback_compose(const struct rollback_input *in, struct arena *arena,
                               struct rollback *ret);

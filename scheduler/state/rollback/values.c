@@ -67,6 +67,17 @@ static bool stays_added(const struct merge *m, const struct environment *old,
     return map_get(&old->interpolated, key) && strv_has(&unset, key);
 }
 
+/* KEY stays added or removed, so the service does not get the earlier value of its variable. */
+static void use_current_origin(const struct environment *old, const struct environment *current,
+                               const char *key) {
+    Orlop__Interpolation *was = map_get(&old->interpolated, key);
+    const Orlop__Interpolation *is = map_get(&current->interpolated, key);
+    if (was && is)
+        *was = *is;
+    else if (was)
+        was->n_variables = 0;
+}
+
 static int compare_keys(const void *a, const void *b) {
     return strcmp((*(Orlop__KeyValue *const *) a)->key, (*(Orlop__KeyValue *const *) b)->key);
 }
@@ -79,14 +90,19 @@ static void merge_variables(const struct merge *m, const struct environment *old
         Orlop__KeyValue *variable = def->environment[i];
         const char *value = map_get(&current->values, variable->key);
         if (value && keeps_variable(m, old, current, variable->key)) variable->value = value;
-        if (value || !stays_removed(m, old, current, variable->key)) all[n++] = variable;
+        if (value || !stays_removed(m, old, current, variable->key))
+            all[n++] = variable;
+        else
+            use_current_origin(old, current, variable->key);
     }
 
     const size_t n_earlier = n;
     for (size_t i = 0; i < m->now->n_environment; i++) {
         Orlop__KeyValue *variable = m->now->environment[i];
-        if (!map_get(&old->values, variable->key) && stays_added(m, old, current, variable->key))
-            all[n++] = variable;
+        if (map_get(&old->values, variable->key) || !stays_added(m, old, current, variable->key))
+            continue;
+        all[n++] = variable;
+        use_current_origin(old, current, variable->key);
     }
     if (n > n_earlier) qsort(all, n, sizeof *all, compare_keys);
     def->environment = all;

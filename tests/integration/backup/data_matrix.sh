@@ -102,7 +102,7 @@ refuse_node_rm() {
     o restore shop --accept >/dev/null 2>&1 # the last move may be over already
     expect_code 0 machine_stop 2
     eventually 'm2 +down' o node ls
-    expect_output 1 'node m2 has .*--force' o node rm m2 "$@"
+    expect_output 1 'node m2 has .*--force' o node rm m2
     expect_code 0 on 2 orlop dev --detach "${node_options[@]}"
     wait_until 60 cluster_is 2 1 || fail "m2 does not return"
 }
@@ -110,7 +110,7 @@ do_node_rm() {
     refuse_node_rm
     expect_code 0 o restart # the services have no restart policy
 }
-do_node_rm_down() { refuse_node_rm --allow data-loss:m2; } # which covers only the snapshot that `down` has made
+do_node_rm_down() { refuse_node_rm; }
 do_prune_down() { expect_empty "pruned volumes" o volume prune -f; }
 do_prune() {
     expect_empty "pruned volumes" o volume prune -af

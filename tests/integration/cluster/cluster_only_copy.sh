@@ -41,9 +41,7 @@ machine_kill "${node#m}"
 is_down() { o node ls | grep -Eq "^$node +down"; }
 wait_until 60 is_down || fail "$node stays up"
 expect_code 1 o node rm "$node"
-expect_match "rm" "data-loss: node $node has the only copy of volume $volume" "$out"
-expect_code 1 o node rm "$node" --allow "data-loss:$node"
-expect_match "rm --allow" "only copy of .*volume $volume.*--force" "$out"
+expect_match "rm" "only copy of .*volume $volume.*--force" "$out"
 
 echo "commands that need the node name it"
 for command in "volume rm $volume" "snapshot export files files.snapshot" "snapshot copy files m1" "clone web copy --snapshot files"; do

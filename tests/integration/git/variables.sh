@@ -66,6 +66,12 @@ case_new_password_after_a_rollback() {
     expect_output 0 "orlop promote back back$" orlop -p back env set PASSWORD=new-2
     expect_code 0 orlop promote back back --yes
     expect_output 0 '^good on new-2$' orlop -p back exec -T web sh -c 'echo $(hostname) $FLAG $PASSWORD' </dev/null
+
+    expect_code 0 orlop -p back env rm FLAG
+    compose 'environment: [FLAG, PASSWORD], hostname: worse' && push worse
+    expect_code 0 orlop source sync back --wait
+    expect_code 0 orlop app rollback back
+    expect_output 0 '^good new-2$' orlop -p back exec -T web sh -c 'echo $(hostname) $FLAG $PASSWORD' </dev/null
     expect_code 0 orlop -p back down
 }
 

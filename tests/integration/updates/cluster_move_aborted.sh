@@ -32,12 +32,18 @@ abort_canary() {
     eventually '^m1$' nodes
 }
 moves() {
-    expect_code 0 orlop move site m2
+    expect_code 0 orlop move "$@" site m2
     expect "the node" m2 "$(nodes)"
     expect "the release and its file" "1 kept" "$(orlop exec -T site sh -c 'echo $V $(cat /file)' </dev/null)"
 }
 
 case_canary_on_the_target() { abort_canary target m1 && moves; }
 case_canary_on_the_same_node() { abort_canary same m2 && moves; }
-case_stopped_service() { abort_canary stopped m1 && expect_code 0 orlop stop && moves; }
+case_stopped_service() {
+    abort_canary stopped m1
+    expect_code 0 orlop stop
+    expect_output 1 "add --allow starts-stopped:site$" orlop move site m2
+    expect_empty "the stopped service" orlop ps -q --status running
+    moves --allow starts-stopped:site
+}
 run_cases "$@"

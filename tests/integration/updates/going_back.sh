@@ -182,4 +182,20 @@ case_a_restore_asks_for_old_keys_and_leaves_stopped_services() {
     expect_code 0 orlop down -v
 }
 
+case_a_restore_does_not_start_a_stopped_service_unasked() {
+    project anonymous
+    echo "{services: {mailer: {image: busybox, $idle, volumes: [/data]}}}" >compose.yaml
+    expect_code 0 orlop up
+    expect_code 0 inside mailer 'echo saved >/data/file'
+    expect_code 0 orlop snapshot create --name queued
+    expect_code 0 inside mailer 'echo newer >/data/file'
+    expect_code 0 orlop stop mailer
+
+    expect_output 1 "add --allow starts-stopped:mailer$" orlop restore --from queued --yes
+    expect_empty "the mailer" orlop ps -q --status running mailer
+    expect_code 0 orlop restore --from queued --yes --allow starts-stopped:mailer
+    expect "its volume" saved "$(inside mailer 'cat /data/file')"
+    expect_code 0 orlop down -v
+}
+
 run_cases "$@"

@@ -114,7 +114,7 @@ case_target_has_started() {
     expect_code 0 o kill
     DEVICE=/dev/missing expect_output 6 "rejected" orlop up
     DEVICE=/dev/absent expect_code 6 orlop up
-    expect_output 0 "Rolled back to revision 1" o app rollback --dry-run
+    expect_output 0 "Rolled back to revision 1" o app rollback --dry-run --allow wider-access:web
     unset COMPOSE_FILE
 }
 
@@ -208,7 +208,7 @@ YAML
         for name in store$version localhost/orlop-bind/0123; do expect_code 0 orlop image import version.tar "$name"; done
         TEMPLATE=files deploy $version
     done
-    expect_output 0 "code of revision 1" o app rollback --dry-run --code-only
+    expect_output 0 "web gets its earlier files at /certs" o app rollback --dry-run --code-only
     expect_absent "the warnings" "returns to an earlier image" echo "$out"
     expect_output 0 "db is not rolled back, because its earlier image" o app rollback --dry-run
     expect_output 0 "db returns to an earlier image, store1.* /data" o app rollback --dry-run --all

@@ -227,14 +227,13 @@ void docker_list_services(struct call *c) {
     if (s->filters) services_fetch_all(c, respond_list);
 }
 
-/* Fills in Orlop's defaults for unset update and rollback settings. A client may send them back, and "start-first" would then
- * allow two writers on a volume. */
+/* Fills in Orlop's defaults for unset update and rollback settings. A client may send them back, so the order stays empty. */
 static void insert_defaults(json_t *spec) {
     static const char *const members[] = {"UpdateConfig", "RollbackConfig"};
     json_t *own = json_object_get(spec, "UpdateConfig");
-    json_auto_t *defaults = need(own ? json_copy(own)
-                                     : json_pack("{s:i, s:i, s:s}", "Parallelism", 1,
-                                                 "MaxFailureRatio", 0, "Order", "stop-first"));
+    json_auto_t *defaults = need(
+        own ? json_copy(own)
+            : json_pack("{s:i, s:i, s:s}", "Parallelism", 1, "MaxFailureRatio", 0, "Order", ""));
     create_set(defaults, "FailureAction", json_string("pause"));
     for (size_t i = 0; i < array_len(members); i++)
         if (!json_object_get(spec, members[i])) create_set(spec, members[i], json_incref(defaults));

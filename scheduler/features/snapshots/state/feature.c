@@ -7,6 +7,7 @@
 #include "scheduler/state/consequences/consequences.h"
 #include "scheduler/state/state_feature.h"
 #include "snaps.h"
+#include "swaps.h"
 
 static int apply_snapshots_entry(struct state *s, const Orlop__Entry *e, struct buf *,
                                  struct err *why) {
@@ -103,6 +104,24 @@ static void list_deleted_snapshots(const struct state *s, const char *tenant, co
     }
 }
 
+/* Only a new container can take over anonymous volumes or a disk, and a move ends when it has run. A failover is
+ * exempt: starting the service is its purpose. */
+static void list_started_services(const struct state *s, const Orlop__SwapBeginRequest *r,
+                                  struct consequences *list) {
+    const Orlop__Swap *w = r->swap;
+    const struct app *a = state_app(s, w->app);
+    const bool moves = w->kind == ORLOP__SWAP__KIND__MOVE;
+    if (!a || a->removing || w->failover || (!moves && w->kind != ORLOP__SWAP__KIND__ROLLBACK))
+        return;
+    map_each (const struct service, svc, &a->services) {
+        if (!swaps_service_was_stopped(svc) || !swaps_starts_service(w, svc->name)) continue;
+        consequence_add(list, CONSEQUENCE_STARTS_STOPPED, svc->name,
+                        moves ? NULL : "name only the other services, or its named volumes",
+                        "%s is stopped, and the %s has to start it to give it its data", svc->name,
+                        moves ? "move" : "restore");
+    }
+}
+
 static void list_snapshot_consequences(const struct state *s, Orlop__Entry__WhatCase what,
                                        const void *request, struct consequences *list) {
     if (what == ORLOP__ENTRY__WHAT_TENANT_REMOVE)
@@ -112,6 +131,7 @@ static void list_snapshot_consequences(const struct state *s, Orlop__Entry__What
             s, NULL, state_node(s, ((const Orlop__NodeRemoveRequest *) request)->node), list);
 
     const Orlop__SwapBeginRequest *r = what == ORLOP__ENTRY__WHAT_SWAP_BEGIN ? request : NULL;
+    if (r && r->swap) list_started_services(s, r, list);
     if (r && r->swap && r->swap->keep_optional)
         consequence_add(list, CONSEQUENCE_DATA_LOSS, tenant_bare(r->swap->app),
                         "make room for it, or discard it with --no-snapshot",

@@ -454,8 +454,7 @@ static void note_newer_services(struct rollback *b) {
             note_if_shared(b, now->def->name, "secret", now->def->secrets[k]->source);
         for (size_t k = 0; k < now->def->n_configs; k++)
             note_if_shared(b, now->def->name, "config", now->def->configs[k]->source);
-        if (b->swap->n_notes > n_notes && then &&
-            revisions_messages_equal(&then->def->base, &now->def->base))
+        if (b->swap->n_notes > n_notes && then && revisions_services_equal(then->def, now->def))
             continue;
         rollback__note(b,
                        "%s has changed since the snapshot and is not rolled back; if it needs a "
@@ -528,9 +527,7 @@ static void leave_stopped_services(struct rollback *b) {
     if (!b->app || !upgrade_is_complete(b->s->rules)) return;
     for (size_t i = 0; i < w->n_services; i++) {
         const struct service *svc = map_get(&b->app->services, w->services[i]);
-        const bool is_stopped =
-            svc && svc->n_resting && !rule_active(svc) && !release_has_stopped_migration(svc);
-        if (!is_stopped || restores_data_of_containers(b, svc->name)) continue;
+        if (!swaps_service_was_stopped(svc) || restores_data_of_containers(b, svc->name)) continue;
         PB_LIST_ADD_WORD(b->arena, w, left_stopped, svc->name);
         rollback__note(
             b, "%s stays stopped, and only its volumes are restored; `orlop start %s` starts it",

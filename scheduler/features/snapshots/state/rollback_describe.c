@@ -62,7 +62,7 @@ static bool runs_once(const struct spec_service *def, const struct service *svc)
 static void note_if_stopped(struct arena *a, const struct service *svc,
                             Orlop__SnapRollbackPlan *ret) {
     char text[PLAN_LINE_MAX];
-    if (!svc->n_resting) return;
+    if (!svc->n_resting || swaps_service_was_stopped(svc)) return; /* that is a consequence */
 
     snprintf(text, sizeof text,
              "the restore starts the stopped containers of %s, to give them their data", svc->name);

@@ -124,7 +124,11 @@ static int check_restarted(const Orlop__Swap *w, const struct service *svc, int6
     return 0;
 }
 
-static bool swap_starts_service(const Orlop__Swap *w, const char *service) {
+bool swaps_service_was_stopped(const struct service *svc) {
+    return svc && svc->n_resting && !rule_active(svc) && !release_has_stopped_migration(svc);
+}
+
+bool swaps_starts_service(const Orlop__Swap *w, const char *service) {
     if (strv_has(&(struct strv){.v = w->left_stopped, .n = w->n_left_stopped}, service))
         return false;
     if (!swaps_relocates(w)) return snaps_swap_includes_service(w, service);
@@ -148,7 +152,7 @@ int swaps_check_can_advance(const struct state *s, const Orlop__Swap *w, int64_t
     map_each_while (a && !r, const struct service, svc, &a->services) {
         if (!starts)
             r = check_tasks_stopped(w, svc, &filled, why);
-        else if (swap_starts_service(w, svc->name))
+        else if (swaps_starts_service(w, svc->name))
             r = check_restarted(w, svc, now_ms, why);
     }
     if (!r && !starts) r = check_volumes_unused(s, w, &filled, why);

@@ -18,6 +18,9 @@ void *swaps_lookup_mounted_volume(const struct spec *p, const Orlop__Service *de
 /* No container of SLOT has started on the files that W has prepared, and one still may. */
 bool swaps_restored_files_are_unused(const Orlop__Swap *w, const struct service *svc,
                                      uint32_t slot);
+/* A user has stopped all containers of SVC, which may be NULL. */
+bool swaps_service_was_stopped(const struct service *svc);
+bool swaps_starts_service(const Orlop__Swap *w, const char *service);
 /* W is a move or a failover, which starts only the services in `only`. */
 static inline bool swaps_relocates(const Orlop__Swap *w) {
     return w->kind == ORLOP__SWAP__KIND__MOVE || w->failover;

@@ -32,8 +32,8 @@ static const char *const without_consequences[] = {
     /* They add something, or change a setting that loses nothing. */
     "app-run", "job-run", "app-restart", "webhook-add", "silence-add", "source-key", "preview-open",
     "syslog-set", "sso-change", "route-set", "snapshot-create", "snapshot-verify", "app-clone",
-    "service-move", "snapshot-import", "snapshot-adopt", "snapshot-copy", "sandbox-create",
-    "sandbox-connect", "sandbox-timeout", "sandbox-network", "sandbox-pause", "sandbox-snapshot",
+    "snapshot-import", "snapshot-adopt", "snapshot-copy", "sandbox-create", "sandbox-connect",
+    "sandbox-timeout", "sandbox-network", "sandbox-pause", "sandbox-snapshot",
     "sandbox-template-create", "sandbox-template-tag", "sandbox-build-start", "sandbox-build-file",
     "image-import", "image-pull", "image-push", "image-tag", "registry-login", "content-create",
     "network-create", "volume-create", "pools", "node-label", "node-rebalance", "node-placement",

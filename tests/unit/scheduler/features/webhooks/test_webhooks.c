@@ -123,7 +123,7 @@ static void test_chat_messages_contain_no_markup(void **) {
 }
 
 static void test_pauses_grow_and_end(void **) {
-    struct webhook_result r = {.status = 503};
+    struct webhook_result r = {.status = 400};
     assert_int_equal(payload_retry_delay_ms(1, &r), 1000);
     for (unsigned i = 2; i < PAYLOAD_TRIES; i++)
         assert_true(payload_retry_delay_ms(i, &r) > payload_retry_delay_ms(i - 1, &r));
@@ -134,6 +134,13 @@ static void test_pauses_grow_and_end(void **) {
     assert_int_equal(payload_retry_delay_ms(1, &r), PAYLOAD_PAUSE_MAX_MS);
     r.status = 410;
     assert_int_equal(payload_retry_delay_ms(1, &r), -1);
+
+    static const int unavailable[] = {0, 429, 502, 503, 504};
+    for (size_t i = 0; i < array_len(unavailable); i++) {
+        r = (struct webhook_result){.status = unavailable[i]};
+        assert_int_equal(payload_retry_delay_ms(PAYLOAD_TRIES, &r), 1800 * 1000);
+        assert_int_equal(payload_retry_delay_ms(1000, &r), 1800 * 1000);
+    }
 }
 
 /* It is closed before its loop has a turn: nothing is sent. */
