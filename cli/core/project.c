@@ -89,6 +89,22 @@ int project_check_operand(const struct cli *cli, const char *app) {
 }
 
 int project_app(struct cli *cli, bool any, char **ret_name) {
+    return project_app_and_files(cli, any, ret_name, NULL);
+}
+
+static void describe_files(const struct compose_project *p, struct project_files *ret) {
+    if (!compose_directory(p)) return;
+    ret->directory = need(mem_strdup(compose_directory(p)));
+    ensure(compose_services(p, &ret->services) == 0 && compose_inactive(p, &ret->services) == 0);
+}
+
+void project_files_fini(struct project_files *f) {
+    mem_free(f->directory);
+    strv_fini(&f->services);
+}
+
+int project_app_and_files(struct cli *cli, bool any, char **ret_name,
+                          struct project_files *ret_files) {
     const char *given = given_name(cli);
     *ret_name = NULL;
     if (given) {
@@ -99,6 +115,7 @@ int project_app(struct cli *cli, bool any, char **ret_name) {
     int r = load_for_name(cli, any, &p);
     const char *name = r == 0 && p ? compose_name(p) : NULL;
     if (!str_empty(name)) *ret_name = need(mem_strdup(name));
+    if (*ret_name && ret_files) describe_files(p, ret_files);
     compose_project_free(p);
     return r;
 }

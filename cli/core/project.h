@@ -23,6 +23,16 @@ void project_freeze(struct cli *cli, const struct compose_options *extra);
  * means NULL: all apps. *ret_name is the caller's (mem_free). 0 or an exit code. */
 must_use int project_app(struct cli *cli, bool any, char **ret_name);
 
+/* The Compose files that gave an app's name. Stays zeroed if the user named the app. */
+struct project_files {
+    char *directory;
+    struct strv services; /* also the inactive ones */
+};
+
+must_use int project_app_and_files(struct cli *cli, bool any, char **ret_name,
+                                   struct project_files *ret_files);
+void project_files_fini(struct project_files *f);
+
 /* Fails unless APP, an operand, agrees with -p. args_parse calls it for an operand that is always an app. 0 or an exit code. */
 must_use int project_check_operand(const struct cli *cli, const char *app);
 /* Finds the app's name and the project directory, which is NULL if there is no Compose file. Free both with mem_free.

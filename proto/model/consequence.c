@@ -87,6 +87,9 @@ const Orlop__Consequence *consequences_find_refused(Orlop__Consequence *const *v
 
 int consent_check_allow(const char *allow, struct err *why) {
     char kinds[ERR_TEXT_MAX];
+    if (strchr(allow, ','))
+        return err_say(why, -EINVAL, "cannot allow '%.60s': give each KIND:OBJECT separately",
+                       allow);
     for (size_t i = 0; i < CONSEQUENCE_HARMFUL_KINDS; i++) {
         if (!str_starts(allow, consequence_kind_names[i])) continue;
         const char *rest = allow + strlen(consequence_kind_names[i]);

@@ -7,8 +7,10 @@
 #include "cli/client/open.h"
 #include "cli/client/stored_variables.h"
 #include "cli/core/args.h"
+#include "cli/core/consent.h"
 #include "cli/core/mode.h"
 #include "cli/core/project.h"
+#include "cli/operations/up/checkout_id.h"
 #include "cli/operations/up/deploy.h"
 #include "cli/operations/up/lifecycle.h"
 #include "cli/operations/up/orphans.h"
@@ -31,14 +33,56 @@ static const struct usage usage = {
     .max = -1,
 };
 
-static int remove_app(struct client *c, char *app, bool volumes, bool dry_run, struct arena *a) {
+struct down {
+    bool volumes, detach;
+    uint32_t wait_s;
+    const char *rmi;
+    struct project_files files;
+};
+
+static Orlop__AppRemoveRequest removal_of(const char *app, const struct down *d, struct arena *a) {
     Orlop__AppRemoveRequest q = ORLOP__APP_REMOVE_REQUEST__INIT;
+    q.app = app;
+    q.volumes = d->volumes;
+    q.leave_networks = true;
+    if (d->files.directory) q.checkout = checkout_id(d->files.directory, a);
+    q.services = d->files.services.v;
+    q.n_services = d->files.services.n;
+    return q;
+}
+
+/* A removal that will be refused must not stop the app first. */
+static bool removal_is_refused(struct client *c, const char *app, const struct down *d,
+                               struct arena *a) {
+    Orlop__AppRemoveRequest q = removal_of(app, d, a);
+    Orlop__DryRunRequest dry = ORLOP__DRY_RUN_REQUEST__INIT;
+    const Orlop__DryRunAnswer *answer;
+    q.consent = consent_current();
+    dry.remove = &q;
+    return client_try(c, ORLOP__METHOD__DRY_RUN, &dry, a, &answer, NULL) == 0 &&
+           consequences_find_refused(answer->consequences, answer->n_consequences);
+}
+
+static int preview_volumes(struct client *c, const char *app, struct arena *a, size_t *ret_n) {
+    Orlop__VolumeListRequest q = ORLOP__VOLUME_LIST_REQUEST__INIT;
+    const Orlop__VolumeListAnswer *list;
+    const int r = client_call(c, ORLOP__METHOD__VOLUME_LIST, &q, a, &list);
+    for (size_t i = 0; !r && i < list->n_volumes; i++) {
+        const Orlop__VolumeInfo *v = list->volumes[i];
+        if (!str_eq(v->app, app)) continue;
+        dry_run_print("Volume", v->name, "Removed%s%s, unless another app uses it",
+                      *v->node ? " on " : "", v->node);
+        (*ret_n)++;
+    }
+    return r;
+}
+
+static int remove_app(struct client *c, char *app, const struct down *d, bool dry_run,
+                      struct arena *a) {
+    Orlop__AppRemoveRequest q = removal_of(app, d, a);
     Orlop__RequestId id;
     client_request_id(c, &id);
     q.request = &id;
-    q.app = app;
-    q.volumes = volumes;
-    q.leave_networks = true;
     if (dry_run) {
         Orlop__DryRunRequest dry = ORLOP__DRY_RUN_REQUEST__INIT;
         dry.remove = &q;
@@ -180,19 +224,15 @@ static void remove_images(struct client *c, const struct strv *images) {
     }
 }
 
-struct down {
-    bool volumes, detach;
-    uint32_t wait_s;
-    const char *rmi;
-};
-
 static int remove_all(struct cli *cli, struct client *c, const struct down *d, char *app,
                       struct arena *a) {
     auto_strv struct strv images = {0};
     int r = d->rmi ? choose_images(cli, c, app, str_eq(d->rmi, "local"), &images) : 0;
-    if (!r) r = remove_app(c, app, d->volumes, cli->dry_run, a);
+    if (!r) r = remove_app(c, app, d, cli->dry_run, a);
     if (cli->dry_run) {
-        if (r == -ENOENT && images.n) r = 0;
+        size_t volumes = 0;
+        if (d->volumes && (!r || r == -ENOENT)) r = preview_volumes(c, app, a, &volumes) ?: r;
+        if (r == -ENOENT && (images.n || volumes)) r = 0;
         for (size_t i = 0; !r && i < images.n; i++) dry_run_print("Image", images.v[i], "Removed");
     } else if (r == -ENOENT) {
         size_t left = 0;
@@ -297,10 +337,13 @@ int cmd_down(struct cli *cli, int argc, char **argv) {
     if (r || some) return r;
     auto_free char *app = NULL;
     auto_client struct client *c = NULL;
-    r = project_app(cli, false, &app);
-    if (!r) r = client_open(cli, &c);
-    if (!r && stop.timeout && !cli->dry_run) r = lifecycle_run(cli, &usage, &stop, &args);
-    if (r) return r;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    return remove_all(cli, c, &d, app, &a);
+    if (orphans) consent_allow_kind(CONSEQUENCE_OTHER_PROJECT);
+    r = project_app_and_files(cli, false, &app, &d.files);
+    if (!r) r = client_open(cli, &c);
+    if (!r && stop.timeout && !cli->dry_run && !removal_is_refused(c, app, &d, &a))
+        r = lifecycle_run(cli, &usage, &stop, &args);
+    if (!r) r = remove_all(cli, c, &d, app, &a);
+    project_files_fini(&d.files);
+    return r;
 }

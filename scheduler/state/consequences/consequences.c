@@ -182,6 +182,7 @@ static const char *list_by_type(const struct state *s, Orlop__Entry__WhatCase wh
     if (what == ORLOP__ENTRY__WHAT_APP_REMOVE) {
         const Orlop__AppRemoveRequest *r = request;
         if (!r->volumes) list_for_removal(deployed_app(s, r->app), NULL, list);
+        consequences__removal_by_other_project(deployed_app(s, r->app), r, list);
         return r->app;
     }
     if (what == ORLOP__ENTRY__WHAT_APP_LIFE) {

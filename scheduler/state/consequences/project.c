@@ -21,6 +21,10 @@ static bool comes_from_elsewhere(const struct app *a, const Orlop__AppApplyReque
     return *r->files && a->files && !str_eq(r->files, a->files);
 }
 
+static bool is_in_use(const Orlop__Service *def) {
+    return (def->replicas || def->schedule) && !*def->pre_start_of;
+}
+
 /* Without its tag or digest. A port of a registry is followed by a slash. */
 static size_t repository_length(const char *image) {
     const size_t end = strcspn(image, "@");
@@ -68,8 +72,8 @@ void consequences__other_project(const struct manifest_change *c, const Orlop__A
         const Orlop__Service *now = c->before->app->services[i];
         const Orlop__Service *next = revisions_find_service(c->after, now->name);
         if (next && r->commit) compare_passed_variables(c, now, next);
-        const bool runs = (now->replicas || now->schedule) && !*now->pre_start_of;
-        if (!next && runs && strv_add(&removed, now->name) < 0) c->list->arena->exhausted = true;
+        if (!next && is_in_use(now) && strv_add(&removed, now->name) < 0)
+            c->list->arena->exhausted = true;
     }
 
     const char *remedy = "if this is another project, give it its own name with -p or `name:`";
@@ -81,6 +85,25 @@ void consequences__other_project(const struct manifest_change *c, const Orlop__A
         consequence_add(c->list, CONSEQUENCE_OTHER_PROJECT, name, remedy,
                         "this replaces all software of app %s, which was deployed from elsewhere",
                         name);
+}
+
+void consequences__removal_by_other_project(const struct app *a, const Orlop__AppRemoveRequest *r,
+                                            struct consequences *list) {
+    if (!a || !*r->checkout || !r->n_services) return;
+    if (*a->checkout.id ? str_eq(r->checkout, a->checkout.id) : !has_commit_in_history(a)) return;
+
+    struct map in_files = {0};
+    for (size_t i = 0; i < r->n_services; i++)
+        if (map_set(&in_files, r->services[i], list) < 0) list->arena->exhausted = true;
+    for (size_t i = 0; i < a->spec->app->n_services; i++) {
+        const Orlop__Service *def = a->spec->app->services[i];
+        if (!is_in_use(def) || map_get(&in_files, def->name)) continue;
+        consequence_add(list, CONSEQUENCE_OTHER_PROJECT, tenant_bare(a->name),
+                        "if you mean that app, name it with -p",
+                        "this removes service %s of app %s, which was deployed from elsewhere",
+                        def->name, tenant_bare(a->name));
+    }
+    map_fini(&in_files);
 }
 
 /* --- what a deployment lacks ----------------------------------------------------------------- */

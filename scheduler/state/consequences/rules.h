@@ -38,5 +38,8 @@ void consequences__wider_access(const struct manifest_change *c, const Orlop__Se
 
 /* project.c */
 void consequences__other_project(const struct manifest_change *c, const Orlop__AppApplyRequest *r);
+/* A may be NULL. */
+void consequences__removal_by_other_project(const struct app *a, const Orlop__AppRemoveRequest *r,
+                                            struct consequences *list);
 
 #endif

@@ -9,6 +9,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/revision.h"
+#include "proto/model/upgrade.h"
 #include "scheduler/state/swap_locks.h"
 #include "update.h"
 
@@ -125,7 +126,7 @@ static struct spec *revision_at(const struct app *a, size_t index) {
     return a->release.newest ? a->release.newest : a->spec;
 }
 
-/* The index of the newest revision that the rollback at INDEX has not undone. A rollback of single services may equal no
+/* The index of the newest revision that the rollback or restore at INDEX has not undone. A rollback of single services may equal no
  * older revision; it undoes the release that it replaced. */
 static size_t index_after_undone_revisions(const struct app *a, size_t index) {
     size_t i;
@@ -140,9 +141,10 @@ static size_t index_after_undone_revisions(const struct app *a, size_t index) {
 
 /* The index of the release before that at INDEX. */
 static size_t previous_release(const struct app *a, size_t index) {
-    size_t i = revision_at(a, index)->cause == SPEC_ROLLBACK
-                   ? index_after_undone_revisions(a, index)
-                   : index + 1;
+    const enum spec_cause cause = revision_at(a, index)->cause;
+    const bool went_back =
+        cause == SPEC_ROLLBACK || (cause == SPEC_RESTORE && upgrade_is_complete(a->state->rules));
+    size_t i = went_back ? index_after_undone_revisions(a, index) : index + 1;
     while (i <= a->n_history && revision_at(a, i)->staged) i++;
     return i;
 }

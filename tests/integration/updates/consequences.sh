@@ -101,8 +101,9 @@ case_each_kind_is_the_same_through_each_interface() {
     local kinds
     expect_output 2 "one of the kinds " orlop up --allow everything
     kinds=$(sed -n 's/.*one of the kinds //p' <<<"$out" | tr -d ,)
-    expect "the number of kinds" 6 "$(wc -w <<<"$kinds")"
-    for kind in $kinds; do compare_interfaces "$kind"; done
+    expect "the number of kinds" 7 "$(wc -w <<<"$kinds")"
+    # No deployment starts a stopped service by surprise. going_back.sh and cluster_move_aborted.sh have that kind.
+    for kind in ${kinds/starts-stopped/}; do compare_interfaces "$kind"; done
 }
 
 case_scaling_a_database_needs_consent() {
@@ -196,6 +197,26 @@ YAML
     expect_output 0 "written as revision" orlop source sync approved --redeploy
 
     expect_output 1 "loses its access token" orlop source add approved "$url" --replace
+}
+
+case_down_leaves_another_project_of_the_same_name() {
+    mkdir -p "$test_dir"/{first,second}/namesake && cd "$test_dir/first/namesake" || exit
+    unset COMPOSE_PROJECT_NAME
+    echo "{services: {db: {image: busybox, $idle, volumes: ['data:/data']}}, volumes: {data: }}" >compose.yaml
+    expect_code 0 orlop up
+    expect_output 0 "Volume namesake_data +Removed" orlop down -v --dry-run
+
+    cd "$test_dir/second/namesake" || exit
+    echo "services: {site: {image: busybox}}" >compose.yaml
+    for options in -v "-v --dry-run" "-t 0"; do
+        # shellcheck disable=SC2086 # several words
+        expect_output 1 "add --allow other-project:namesake$" orlop down $options
+    done
+    expect_output 0 namesake-db-1 orlop ps --status running
+    expect_output 2 "separately" orlop down --allow other-project:namesake,data-loss:db
+
+    cp "$test_dir/first/namesake/compose.yaml" .
+    expect_code 0 orlop down -v
 }
 
 run_cases "$@"

@@ -198,4 +198,17 @@ case_a_restore_does_not_start_a_stopped_service_unasked() {
     expect_code 0 orlop down -v
 }
 
+case_a_rollback_after_a_restore_goes_further_back() {
+    project further
+    for version in 1 2 3; do
+        echo "{services: {web: {image: busybox, $idle, hostname: v$version}}}" >compose.yaml
+        expect_code 0 orlop up
+        [ $version != 2 ] || expect_code 0 orlop snapshot create --name second
+    done
+    expect_code 0 orlop restore --from second --yes
+    expect_code 0 orlop app rollback
+    expect "the release" v1 "$(inside web hostname)"
+    expect_code 0 orlop down -v
+}
+
 run_cases "$@"

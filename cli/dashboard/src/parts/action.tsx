@@ -100,7 +100,11 @@ function Question({ action }: { action: Action }) {
         <h2 id="asked">{`${action.verb} ${action.subject}?`}</h2>
         <p id="follows">{action.question}</p>
         {action.fields}
-        <div role="alert">{refusal && <Consequences list={refusal.consequences} />}</div>
+        {refusal && (
+          <div role="alert">
+            <Consequences list={refusal.consequences} />
+          </div>
+        )}
         {failure && (
           <p class="notice bad" role="alert">
             {failure}

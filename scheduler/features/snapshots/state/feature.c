@@ -104,6 +104,12 @@ static void list_deleted_snapshots(const struct state *s, const char *tenant, co
     }
 }
 
+static bool has_container(const struct service *svc) {
+    list_each_entry (const struct task, t, &svc->tasks, service_link)
+        if (!t->forget) return true;
+    return false;
+}
+
 /* Only a new container can take over anonymous volumes or a disk, and a move ends when it has run. A failover is
  * exempt: starting the service is its purpose. */
 static void list_started_services(const struct state *s, const Orlop__SwapBeginRequest *r,
@@ -115,6 +121,7 @@ static void list_started_services(const struct state *s, const Orlop__SwapBeginR
         return;
     map_each (const struct service, svc, &a->services) {
         if (!swaps_service_was_stopped(svc) || !swaps_starts_service(w, svc->name)) continue;
+        if (!moves && !has_container(svc)) continue; /* the restore brings back what `rm` removed */
         consequence_add(list, CONSEQUENCE_STARTS_STOPPED, svc->name,
                         moves ? NULL : "name only the other services, or its named volumes",
                         "%s is stopped, and the %s has to start it to give it its data", svc->name,
