@@ -147,10 +147,10 @@ case_up_in_a_clone_does_not_hide_the_data() {
     repository clone && compose 1 'volumes: ["./data:/data"]' && start clone
     inside clone 'echo precious >/data/file'
     expect_absent "the advice of a restart" "orlop up" sh -c "'$ORLOP_BUILD/cli/orlop' -p clone restart 2>&1"
-    expect_output 3 "web would start without its data at /data" orlop -p clone up
+    expect_output 1 "data-loss: web leaves its data behind in volume clone_checkout-data" orlop -p clone up
 
     echo "-- the mount that it suggests has the data, with up and with the source"
-    compose 2 "volumes: [$(tail -n 1 <<<"$out")]" "volumes: {checkout-data: {}}"
+    compose 2 "volumes: [$(sed -n 's/.*, or mount //p' <<<"$out")]" "volumes: {checkout-data: {}}"
     expect_code 0 orlop -p clone up
     expect "the data" precious "$(inside clone 'cat /data/file')"
     compose 3 'volumes: ["./data:/data"]' && deploy clone

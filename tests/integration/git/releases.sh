@@ -67,7 +67,8 @@ case_new_volume_is_migrated() {
     compose 2 old && deploy staging && serves staging 2
     expect "the schema after a change of web" table "$(schema staging)"
     expect_code 0 orlop -p staging exec -T db sh -c 'echo old >/data/schema' </dev/null
-    compose 2 new && deploy staging
+    compose 2 new && push "another volume"
+    expect_code 0 orlop source sync staging --approve "$commit"
     eventually '^table$' schema staging
     expect "the new schema" table "$(schema staging)"
 }
@@ -76,11 +77,11 @@ case_service_that_was_stopped_by_hand() {
     start quiet
     expect_code 0 orlop -p quiet stop web
     compose 2 new && push "another volume"
-    expect_output 6 "is deployed, but service web was stopped by hand" orlop source sync quiet --wait
+    expect_output 6 "is deployed, but service web was stopped by hand" orlop source sync quiet --approve "$commit" --wait
     expect "the schema as soon as the command has ended" table "$(schema quiet)"
 
     compose 3 newer && sed -i 's/until nc db.*done"/exit 3"/' compose.yaml && push "a migration that fails"
-    expect_output 6 "migrate.*exited with code 3" orlop source sync quiet --wait
+    expect_output 6 "migrate.*exited with code 3" orlop source sync quiet --approve "$commit" --wait
 }
 
 case_chat_waits_for_a_repeated_migration() {

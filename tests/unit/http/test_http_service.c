@@ -87,7 +87,7 @@ static void test_what_was_sent_is_shown(void **) {
     json_t *sent = parse(full), *shown = swarm_render_spec(m.app, m.app->services[0]);
     auto_free char *a = json_dumps(sent, JSON_SORT_KEYS), *b = json_dumps(shown, JSON_SORT_KEYS);
     assert_string_equal(a, b);
-    assert_false(m.app->services[0]->rollback->stop_first); /* Docker's CLI sends it by default */
+    assert_true(m.app->services[0]->rollback->stop_first);
     json_decref(sent);
     json_decref(shown);
     arena_fini(&m.arena);
