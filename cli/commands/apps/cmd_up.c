@@ -7,9 +7,9 @@
 #include <string.h>
 
 #include "cli/client/client.h"
-#include "cli/core/consent.h"
 #include "cli/client/stored_variables.h"
 #include "cli/compose/pre_start.h"
+#include "cli/core/consent.h"
 #include "cli/core/mode.h"
 #include "cli/core/project.h"
 #include "cli/operations/up/lifecycle.h"

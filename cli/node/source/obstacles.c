@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "checkout_mounts.h"
-#include "cli/core/consent.h"
 #include "cli/core/cli.h"
+#include "cli/core/consent.h"
 #include "proto/base/mem.h"
 #include "proto/validate/source_settings.h"
 #include "report.h"

@@ -3,8 +3,8 @@
 
 #include <string.h>
 
-#include "cli/core/consent.h"
 #include "cli/core/cli.h"
+#include "cli/core/consent.h"
 #include "proto/base/mem.h"
 #include "proto/validate/source_settings.h"
 #include "redact.h"

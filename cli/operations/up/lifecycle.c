@@ -6,10 +6,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/core/consent.h"
 #include "cli/client/dry_run.h"
 #include "cli/client/open.h"
 #include "cli/client/stored_variables.h"
+#include "cli/core/consent.h"
 #include "cli/core/duration.h"
 #include "cli/core/mode.h"
 #include "cli/core/project.h"

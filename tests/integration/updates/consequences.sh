@@ -212,7 +212,7 @@ case_down_leaves_another_project_of_the_same_name() {
         # shellcheck disable=SC2086 # several words
         expect_output 1 "add --allow other-project:namesake$" orlop down $options
     done
-    expect_output 0 namesake-db-1 orlop ps --status running
+    expect_output 0 namesake-db-1 orlop -p namesake ps --status running
     expect_output 2 "separately" orlop down --allow other-project:namesake,data-loss:db
 
     cp "$test_dir/first/namesake/compose.yaml" .
