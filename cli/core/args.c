@@ -286,7 +286,7 @@ static int give_consent(const struct cli *cli, const struct usage *u) {
         consent_allow(cli->allow.v[i]);
     }
     for (int kind = 0; mode_of(cli)->allows_harm && kind < CONSEQUENCE_HARMFUL_KINDS; kind++)
-        consent_allow_kind(kind);
+        consent_allow_kind((enum consequence_kind) kind);
     return 0;
 }
 

@@ -131,6 +131,7 @@ static void add_canary(struct manifest_text *m, Orlop__Service *s, const char *p
     s->canary = make(m, &orlop__canary__descriptor);
     s->canary->percent = number(percent);
     s->canary->duration_ms = 300000;
+    s->canary->has_min_requests = true; /* 0, because nothing sends requests to it */
 }
 
 static Orlop__Resources *resources(struct manifest_text *m, Orlop__Service *s) {

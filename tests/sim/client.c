@@ -61,7 +61,6 @@ static void closed(void *ctx, struct bus_stream *s, const struct err *err) {
     (void) s;
     mem_free(ctx);
     if (!got && !result.code) result.code = -ECONNRESET; /* it ended without an answer */
-    if (got) result.code = 0;
     sim_trace("the answer: %d %s", result.code, result.text);
     if (unknown(result.code)) {
         client.unsure = client.unsure || result.code != -EAGAIN || write_outcome_unknown(&result);

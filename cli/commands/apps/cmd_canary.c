@@ -3,6 +3,7 @@
 #include "cli/commands/subcommand.h"
 #include "cli/core/duration.h"
 #include "cli/core/project.h"
+#include "cli/output/render.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "traffic.pb-c.h"

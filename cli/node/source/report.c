@@ -36,7 +36,7 @@ static void add_error(const char *text) {
 }
 
 static void add_consequence(const Orlop__Consequence *m) {
-    for (int kind = 0; kind <= CONSEQUENCE_NOTICE; kind++)
+    for (enum consequence_kind kind = 0; kind <= CONSEQUENCE_NOTICE; kind++)
         if (str_eq(m->kind, consequence_kind_names[kind]))
             consequence_add(&consequences, kind, m->object, m->remedy, "%s", m->text);
 }

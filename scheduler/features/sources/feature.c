@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* The methods and problems of Git sources. */
 #include <errno.h>
+#include <stdlib.h>
 
 #include "keys.h"
 #include "poller.h"

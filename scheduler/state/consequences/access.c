@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Access that the accepted release no longer has, and that a rollback or restore brings back. */
+#include "proto/base/str.h"
 #include "proto/model/docker_socket.h"
 #include "proto/model/microvm.h"
 #include "proto/validate/host_access.h"

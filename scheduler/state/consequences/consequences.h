@@ -3,6 +3,7 @@
 #ifndef ORLOP_SCHEDULER_STATE_CONSEQUENCES_CONSEQUENCES_H
 #define ORLOP_SCHEDULER_STATE_CONSEQUENCES_CONSEQUENCES_H
 
+#include "proto/base/str.h"
 #include "proto/model/consequence.h"
 #include "scheduler/state/state.h"
 

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "proto/base/str.h"
 #include "scheduler/state/release/content_versions.h"
 
 static const Orlop__RouteOptions *options_of(const Orlop__Route *r) {

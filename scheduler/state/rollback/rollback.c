@@ -11,6 +11,7 @@
 #include "proto/model/revision.h"
 #include "proto/model/upgrade.h"
 #include "scheduler/state/release/app_history.h"
+#include "scheduler/state/release/candidate.h"
 #include "scheduler/state/release/legacy.h"
 #include "scheduler/state/release/release.h"
 

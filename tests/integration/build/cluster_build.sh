@@ -73,7 +73,7 @@ done
 binds ./more:/data # the machines share this directory
 expect_code 0 laptop orlop -f binds.yaml up
 binds ./created:/data
-expect_code 0 on 1 orlop -f binds.yaml up
+expect_code 0 on 1 orlop -f binds.yaml up --allow data-loss:a
 expect_code 0 laptop orlop -f binds.yaml up
 expect_match "a mount of the current revision" "nothing changed" "$out"
 expect_code 0 laptop orlop -f binds.yaml down

@@ -123,7 +123,7 @@ try:
     raise SystemExit("it ends well")
 except docker.errors.ContainerError as e:
     assert e.exit_status == 1
-for wrong, code in (dict(name="failed"), 409), (dict(links={"a": "b"}), 400), (dict(image="none/such"), 404):
+for wrong, code in (dict(name="failed"), 409), (dict(links={"missing": "b"}), 400), (dict(image="none/such"), 404):
     try:
         client.containers.create(**{"image": "busybox", **wrong})
         raise SystemExit("%s is taken" % wrong)
