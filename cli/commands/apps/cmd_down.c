@@ -57,6 +57,9 @@ static bool removal_is_refused(struct client *c, const char *app, const struct d
     Orlop__AppRemoveRequest q = removal_of(app, d, a);
     Orlop__DryRunRequest dry = ORLOP__DRY_RUN_REQUEST__INIT;
     const Orlop__DryRunAnswer *answer;
+    Orlop__RequestId id;
+    client_request_id(c, &id);
+    q.request = &id;
     q.consent = consent_current();
     dry.remove = &q;
     return client_try(c, ORLOP__METHOD__DRY_RUN, &dry, a, &answer, NULL) == 0 &&
