@@ -355,7 +355,7 @@ static Orlop__Consent *consent_of(const struct rollback_input *in, const Orlop__
     for (size_t i = 0; given && i < given->n_allow; i++) m->allow[m->n_allow++] = given->allow[i];
     if (given) m->plan = given->plan;
 
-    for (int kind = 0;
+    for (enum consequence_kind kind = 0;
          (in->mode == ROLLBACK_ALL || is_under_way) && kind < CONSEQUENCE_HARMFUL_KINDS; kind++)
         allow(m, arena, kind, "");
     if (in->mode == ROLLBACK_CODE)
