@@ -285,8 +285,9 @@ static int give_consent(const struct cli *cli, const struct usage *u) {
         if (consent_check_allow(cli->allow.v[i], &why) < 0) return args_error(u, "%s", why.text);
         consent_allow(cli->allow.v[i]);
     }
-    for (int kind = 0; mode_of(cli)->allows_harm && kind < CONSEQUENCE_HARMFUL_KINDS; kind++)
-        consent_allow_kind((enum consequence_kind) kind);
+    for (enum consequence_kind kind = 0;
+         mode_of(cli)->allows_harm && kind < CONSEQUENCE_HARMFUL_KINDS; kind++)
+        consent_allow_kind(kind);
     return 0;
 }
 

@@ -62,7 +62,7 @@ void consequence_add(struct consequences *list, enum consequence_kind kind, cons
     m->object = copy_printable(list->arena, object, OBJECT_MAX);
     m->text = arena_strdup(list->arena, text);
     m->remedy = copy_printable(list->arena, remedy ? remedy : "", TEXT_MAX);
-    m->refused = (int) kind < CONSEQUENCE_HARMFUL_KINDS;
+    m->refused = kind < CONSEQUENCE_HARMFUL_KINDS;
     if (m->object && m->text && m->remedy) list->v[list->n++] = m;
 }
 

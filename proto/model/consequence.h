@@ -20,8 +20,9 @@ enum consequence_kind {
     CONSEQUENCE_NOTICE,
 };
 
+constexpr enum consequence_kind CONSEQUENCE_HARMFUL_KINDS = CONSEQUENCE_DOWNTIME;
+
 enum {
-    CONSEQUENCE_HARMFUL_KINDS = CONSEQUENCE_DOWNTIME,
     CONSEQUENCES_MAX = 500, /* then each further kind gets one item that says so */
     CONSEQUENCES_BUDGET_BYTES = 16 << 20,
 };
