@@ -89,6 +89,7 @@ const struct method_binding sched_core_methods[] = {
     {ORLOP__METHOD__MEMBER_RECOVER, .handler = cluster_recover},
     {ORLOP__METHOD__BACKUP, .handler = cluster_backup_stream},
     {ORLOP__METHOD__RESTORE, .handler = cluster_restore},
+    {ORLOP__METHOD__RESTORE_PLAN, .handler = cluster_restore_plan},
     {ORLOP__METHOD__OVERVIEW, .handler = api__overview},
     {ORLOP__METHOD__HTTP_OPEN, .handler = http_port_handle_open},
     {ORLOP__METHOD__TOKEN_SHOW, .handler = bearer_handle_token_show},

@@ -8,6 +8,7 @@
 #include "proto/base/buf.h"
 #include "proto/base/mem.h"
 #include "proto/identity/seal.h"
+#include "proto/model/consequence.h"
 #include "scheduler/raft/snapshot_frame.h"
 #include "scheduler/state/admission/only_copy.h"
 #include "scheduler/state/persist/state_codec.h"
@@ -112,12 +113,15 @@ struct restore {
     struct bus_stream *stream; /* NULL once the caller has disconnected */
     struct buf data;
     uint64_t inc; /* the incarnation before the restore */
-    bool force, proposed;
+    bool force, dry_run, proposed;
+    struct arena arena;
+    struct consequences consequences;
 };
 
 static void free_restore_if_finished(struct restore *r) {
     if (r->stream || r->proposed) return;
     buf_fini(&r->data);
+    arena_fini(&r->arena);
     mem_free(r);
 }
 
@@ -135,18 +139,24 @@ static void on_restore_upload_data(void *ctx, struct bus_stream *stream, const u
         bus_fail(stream, -EFBIG, "the backup exceeds the limit of %d MiB", BACKUP_MAX >> 20);
 }
 
+static void respond_with_consequences(const struct restore *r, Orlop__Version *version) {
+    Orlop__WriteAnswer m = ORLOP__WRITE_ANSWER__INIT;
+    m.version = version;
+    m.consequences = r->consequences.v;
+    m.n_consequences = r->consequences.n;
+    bus_respond_pb(r->stream, &m.base);
+}
+
 static void restore_applied(void *ctx, int status, uint64_t idx) {
     struct restore *r = ctx;
     const struct state *s = &r->sched->state;
     Orlop__Version v = ORLOP__VERSION__INIT;
-    Orlop__WriteAnswer m = ORLOP__WRITE_ANSWER__INIT;
     r->proposed = false;
     r->sched->restoring--;
     v.inc = s->inc;
     v.idx = idx;
-    m.version = &v;
     if (r->stream && status == 0 && s->inc > r->inc)
-        bus_respond_pb(r->stream, &m.base);
+        respond_with_consequences(r, &v);
     else if (r->stream)
         bus_fail(r->stream, status < 0 ? status : -EBADMSG,
                  status < 0
@@ -170,15 +180,24 @@ int cluster_backup_parse(const uint8_t *p, size_t len, ProtobufCBinaryData *ret,
 
 /* Apps that are down leave volumes and snapshots, so a cluster without apps can still lose data. So can a new one,
  * when the nodes of the backup rejoin it. */
-static int check_restore_loses_no_data(const struct state *s, const ProtobufCBinaryData *data,
-                                       struct err *why) {
+static int list_lost_data(struct restore *r, const ProtobufCBinaryData *data, struct err *why) {
+    const struct state *s = &r->sched->state;
+    auto_strv struct strv lost = {0};
     auto_free struct state *backup = mem_zalloc(sizeof *backup);
     if (!backup) return err_set(why, -ENOMEM, "restore");
+
     state_init(backup);
-    int r = state_decode_as_of(backup, s->applied_idx, data->data, data->len, why);
-    if (!r) r = only_copy_check_restore(s, backup, why);
+    int e = state_decode_as_of(backup, s->applied_idx, data->data, data->len, why);
+    if (!e) e = only_copy_list_not_in_backup(s, backup, &lost);
     state_fini(backup);
-    return r == -ENOMEM ? err_set(why, r, "restore") : r;
+
+    for (size_t i = 0; !e && i < lost.n; i++)
+        consequence_add(&r->consequences, CONSEQUENCE_DATA_LOSS, "cluster", NULL,
+                        "this gives up %s, of which the backup has no record", lost.v[i]);
+    if (e == -ENOMEM || r->arena.exhausted) return err_set(why, -ENOMEM, "restore");
+
+    consequences_allow_all(&r->consequences);
+    return e || r->force ? e : only_copy_check_restore_list(&lost, why);
 }
 
 static void on_restore_upload_end(void *ctx, struct bus_stream *stream) {
@@ -186,11 +205,16 @@ static void on_restore_upload_end(void *ctx, struct bus_stream *stream) {
     struct err why = {0};
     Orlop__EntryRestore e = ORLOP__ENTRY_RESTORE__INIT;
     int c = cluster_backup_parse((const uint8_t *) r->data.data, r->data.len, &e.snapshot, &why);
-    if (!c && !r->force) c = check_restore_loses_no_data(&r->sched->state, &e.snapshot, &why);
+    if (!c) c = list_lost_data(r, &e.snapshot, &why);
     if (c < 0) {
         bus_fail(stream, c, "%s", why.text);
         return;
     }
+    if (r->dry_run) {
+        respond_with_consequences(r, NULL);
+        return;
+    }
+
     r->inc = r->sched->state.inc;
     c = sched_propose_restore(r->sched, &e, restore_applied, r, &why);
     r->proposed = c == 0;
@@ -198,10 +222,10 @@ static void on_restore_upload_end(void *ctx, struct bus_stream *stream) {
     if (c < 0) bus_fail(stream, c, "%s", why.text);
 }
 
-void cluster_restore(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+static void begin_restore(struct sched *s, struct bus_stream *stream,
+                          const Orlop__RestoreRequest *q, bool dry_run) {
     static const struct bus_stream_ops ops = {
         .data = on_restore_upload_data, .end = on_restore_upload_end, .closed = restore_closed};
-    const Orlop__RestoreRequest *q = (const void *) req;
     size_t apps = map_len(&s->state.apps);
     if (apps && !q->force) {
         struct err loss = {0};
@@ -217,7 +241,20 @@ void cluster_restore(struct sched *s, struct bus_stream *stream, const ProtobufC
         bus_fail(stream, -ENOMEM, "out of memory");
         return;
     }
-    *r = (struct restore){.sched = s, .stream = stream, .force = q->force};
+    *r = (struct restore){.sched = s,
+                          .stream = stream,
+                          .force = q->force,
+                          .dry_run = dry_run,
+                          .consequences.arena = &r->arena};
+    arena_init(&r->arena, CONSEQUENCES_BUDGET_BYTES);
     buf_init(&r->data, BACKUP_MAX);
     bus_stream_accept(stream, &ops, r);
+}
+
+void cluster_restore(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    begin_restore(s, stream, (const void *) req, false);
+}
+
+void cluster_restore_plan(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    begin_restore(s, stream, (const void *) req, true);
 }

@@ -46,6 +46,7 @@ void cluster_remove_scheduler(struct sched *s, struct bus_stream *stream,
 void cluster_recover(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void cluster_backup_stream(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void cluster_restore(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void cluster_restore_plan(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 
 /* Whether a service of the struct sched SCHED has a standby, which another scheduler could start after a recovery. */
 bool cluster_has_standby(void *sched);

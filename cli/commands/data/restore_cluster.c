@@ -8,7 +8,6 @@
 #include "cli/commands/subcommand.h"
 #include "cli/output/prompt.h"
 #include "cli/output/render.h"
-#include "data_loss.h"
 #include "proto/model/zone.h"
 #include "restore.h"
 
@@ -76,7 +75,6 @@ static int plan_and_restore(struct cli *cli, Orlop__BackupRestoreRequest *q,
     if (!r) r = client_call(c, ORLOP__BACKUP_METHOD__BACKUP_PLAN, q, a, &plan);
     if (r) return r;
     print_plan(plan);
-    if (!plan->resumes) (void) data_loss_warn_snapshots(c);
     if (plan->resumes && !plan->n_steps) return 0;
     q->backup = plan->backup;
     q->resume = plan->resumes;

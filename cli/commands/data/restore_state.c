@@ -7,9 +7,9 @@
 
 #include "cli/client/client.h"
 #include "cli/client/open.h"
+#include "cli/core/consent.h"
 #include "cli/output/prompt.h"
 #include "cli/output/render.h"
-#include "data_loss.h"
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
@@ -38,13 +38,20 @@ static void send_upload_chunks(void *ctx, struct bus_stream *s) {
     bus_end(s);
 }
 
+static void on_response(void *, struct bus_stream *, const uint8_t *body, size_t len) {
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    const Orlop__WriteAnswer *m = arena_unpack(&a, &orlop__write_answer__descriptor, body, len);
+    if (m) consent_print_reports(m->consequences, m->n_consequences);
+}
+
 static void on_closed(void *ctx, struct bus_stream *, const struct err *err) {
     struct upload *u = ctx;
     u->over = true;
     u->err = *err;
 }
 
-static const struct bus_stream_ops ops = {.writable = send_upload_chunks, .closed = on_closed};
+static const struct bus_stream_ops ops = {
+    .data = on_response, .writable = send_upload_chunks, .closed = on_closed};
 
 /* Counts the nodes that are up but have not reconnected. Returns 0 if the request fails. */
 static size_t count_disconnected(struct client *c) {
@@ -71,19 +78,16 @@ static void wait_for_nodes(struct client *c) {
                 n == 1 ? " has" : "s have");
 }
 
-static int upload(struct client *c, struct upload *u, bool force) {
+static int upload(struct client *c, uint32_t method, struct upload u, bool force) {
     Orlop__RestoreRequest q = ORLOP__RESTORE_REQUEST__INIT;
     struct bus_stream *s;
     q.force = force;
-    int r = client_request(c, ORLOP__METHOD__RESTORE, &q.base, &ops, u, &s);
+    int r = client_request(c, method, &q.base, &ops, &u, &s);
     if (r < 0) return cli_fail(cli_exit_of(r), "send the backup: %s", err_text(r));
-    send_upload_chunks(u, s);
-    while (!u->over) client_run_once(c);
-    if (u->err.code) return cli_fail(cli_exit_of(u->err.code), "%s", u->err.text);
-    wait_for_nodes(c);
-    puts("restored: containers start as capacity allows; 'orlop ps' shows them");
-    restore_report_paused_sources(c);
-    return EXIT_OK;
+
+    send_upload_chunks(&u, s);
+    while (!u.over) client_run_once(c);
+    return u.err.code ? cli_fail(cli_exit_of(u.err.code), "%s", u.err.text) : 0;
 }
 
 /* --- decryption ------------------------------------------------------------------------------- */
@@ -180,11 +184,14 @@ int restore_state(struct cli *cli, const char *file, const struct restore_cluste
     fflush(stdout);
     r = client_open(cli, &c);
     if (r) return r;
-    const bool loses_data = data_loss_warn_state_restore(c);
-    if (cli->dry_run) return 0;
-    if (!how->yes)
-        r = prompt_confirm(NULL, NULL, 0);
-    else if (loses_data && !show_plan && !how->force)
-        r = data_loss_wait_for_ctrl_c(c);
-    return r ? r : upload(c, &u, how->force);
+    if (cli->dry_run || !how->yes) r = upload(c, ORLOP__METHOD__RESTORE_PLAN, u, how->force);
+    if (r || cli->dry_run) return r;
+    if (!how->yes) r = prompt_confirm(NULL, NULL, 0);
+    if (!r) r = upload(c, ORLOP__METHOD__RESTORE, u, how->force);
+    if (r) return r;
+
+    wait_for_nodes(c);
+    puts("restored: containers start as capacity allows; 'orlop ps' shows them");
+    restore_report_paused_sources(c);
+    return EXIT_OK;
 }

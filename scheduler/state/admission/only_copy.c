@@ -160,12 +160,25 @@ int only_copy_check_restore_first(const struct node *n, struct err *why) {
     return r;
 }
 
+/* A node deletes the files of a task that the state lacks. */
+static int list_task_data_not_in_backup(const struct state *s, const struct state *backup,
+                                        struct strv *ret) {
+    char text[DATA_TEXT_MAX];
+    auto_data_list struct data_list data = {0};
+    int r = data_list(s, (struct data_filter){.unsaved = true}, &data);
+    for (size_t i = 0; !r && i < data.n; i++)
+        if (*data.v[i]->task && !state_task(backup, data.v[i]->task))
+            r = strv_add(ret, data_describe(data.v[i], text));
+    return r;
+}
+
 /* A volume stays on its disk, but without a record of its node the next container may start on
  * another one, with an empty volume. */
-static int list_data_missing_from_backup(const struct state *s, const struct state *backup,
-                                         struct strv *ret) {
+int only_copy_list_not_in_backup(const struct state *s, const struct state *backup,
+                                 struct strv *ret) {
     const char *key;
     int r = STATE_FEATURES_CALL(list_not_in, s, backup, ret);
+    if (!r) r = list_task_data_not_in_backup(s, backup, ret);
     for (size_t i = 0; !r && map_len(&s->nodes) > 1 && map_next(&s->homes, &i, &key, NULL);) {
         if (!locality_is_lost(s, key) && !locality_is_on(backup, key, locality_node(s, key)))
             r = add_data_description(key, ret);
@@ -174,13 +187,15 @@ static int list_data_missing_from_backup(const struct state *s, const struct sta
     return r;
 }
 
-int only_copy_check_restore(const struct state *s, const struct state *backup, struct err *why) {
+int only_copy_check_restore_list(const struct strv *list, struct err *why) {
     char text[ERR_TEXT_MAX];
-    struct strv list = {0};
-    int r = list_data_missing_from_backup(s, backup, &list);
-    if (!r && list.n)
-        r = err_say(why, -EBUSY, "the backup has no record of %s; --force gives up that data",
-                    summarize(&list, text));
-    strv_fini(&list);
-    return r;
+    if (!list->n) return 0;
+    return err_say(why, -EBUSY, "the backup has no record of %s; --force gives up that data",
+                   summarize(list, text));
+}
+
+int only_copy_check_restore(const struct state *s, const struct state *backup, struct err *why) {
+    auto_strv struct strv list = {0};
+    const int r = only_copy_list_not_in_backup(s, backup, &list);
+    return r < 0 ? r : only_copy_check_restore_list(&list, why);
 }

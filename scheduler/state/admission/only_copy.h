@@ -16,7 +16,12 @@ must_use int only_copy_list(const struct node *n, struct strv *ret);
 must_use int only_copy_check_node(const struct node *n, struct err *why);
 /* -EBUSY, with the restore command: N has data that a backup has too. -ENOMEM. */
 must_use int only_copy_check_restore_first(const struct node *n, struct err *why);
-/* -EBUSY: replacing S with BACKUP would lose data. -ENOMEM. */
+/* Fills RET, which starts empty, with one line for each item that is lost if BACKUP replaces S. -ENOMEM. */
+must_use int only_copy_list_not_in_backup(const struct state *s, const struct state *backup,
+                                          struct strv *ret);
+/* -EBUSY unless that LIST is empty. */
+must_use int only_copy_check_restore_list(const struct strv *list, struct err *why);
+/* Both in one call. */
 must_use int only_copy_check_restore(const struct state *s, const struct state *backup,
                                      struct err *why);
 /* -EBUSY if LIST, the items that only N has, is not empty. */
