@@ -101,7 +101,7 @@ static int open_parent(const struct update *u, const char *path) {
                        RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS);
 }
 
-/* Finds a free name for the app's version of NAME. */
+/* Finds a free name for another version of NAME. */
 static int choose_aside_name(int directory, const char *name, char ret[static NAME_MAX + 1]) {
     char stamp[TIMESTAMP_MAX];
     time_t when = time(NULL);
@@ -180,7 +180,30 @@ static int copy_file(const struct walk_entry *from, int directory, const char *n
     return done ? 0 : -errno;
 }
 
-/* The new file and the old one trade places. Only then is the old one compared, so that no write of a running container is lost. */
+static bool has_version_of_a_commit(const struct update *u, int directory, const char *name,
+                                    const char *path) {
+    struct version v;
+    return read_version(directory, name, &v) == 0 &&
+           (has_content_of(&v, map_get(&u->recorded, path)) ||
+            has_content_of(&v, map_get(&u->wanted, path)));
+}
+
+/* Puts the file ASIDE in the place of NAME. Returns 1 if NAME has the app's data, and stays. */
+static int install_file(const struct update *u, int directory, const char *aside, const char *name,
+                        const char *path) {
+    (void) unlinkat(directory, name, AT_REMOVEDIR); /* an empty directory is not data */
+    if (renameat2(directory, aside, directory, name, RENAME_NOREPLACE) == 0) return 0;
+    if (errno != EEXIST) return -errno;
+    if (!has_version_of_a_commit(u, directory, name, path)) return 1;
+
+    /* A running container may write between that comparison and the exchange. */
+    if (renameat2(directory, aside, directory, name, RENAME_EXCHANGE) < 0) return -errno;
+    if (has_version_of_a_commit(u, directory, aside, path))
+        return unlinkat(directory, aside, 0) < 0;
+    (void) renameat2(directory, aside, directory, name,
+                     RENAME_EXCHANGE); /* either way, both versions exist */
+    return 1;
+}
 static int replace_file(struct update *u, const struct walk_entry *from, const char *path) {
     const char *name = last_name(path);
     char aside[NAME_MAX + 1];
@@ -194,19 +217,10 @@ static int replace_file(struct update *u, const struct walk_entry *from, const c
         like = (struct stat){.st_uid = u->how->uid, .st_gid = u->how->gid, .st_mode = 0644};
     u->changed = true;
     r = copy_file(from, directory, aside, &like);
-    if (r == 0 && renameat2(directory, aside, directory, name,
-                            exists ? RENAME_EXCHANGE : RENAME_NOREPLACE) < 0)
-        r = -errno;
+    if (r == 0) r = install_file(u, directory, aside, name, path);
     if (r < 0) (void) unlinkat(directory, aside, 0); /* the unfinished copy, if there is one */
-    if (r < 0 || !exists) return r;
-
-    struct version old;
-    const bool is_known = read_version(directory, aside, &old) == 0 &&
-                          (has_content_of(&old, map_get(&u->recorded, path)) ||
-                           has_content_of(&old, map_get(&u->wanted, path)));
-    /* An empty directory is not data either. */
-    if (unlinkat(directory, aside, is_known ? 0 : AT_REMOVEDIR) < 0) note_displaced(u, path, aside);
-    return 0;
+    if (r > 0) note_displaced(u, path, aside);
+    return r < 0 ? r : 0;
 }
 
 static bool is_in_volume(const struct update *u, const char *path) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Updates the files of a Git commit in a directory that containers also write to, as `git pull` would in a checkout. A record in
- * that directory has the files of the last update. What the app has added, changed or deleted stays so, unless the commit
- * changes the same file: the app's version is then renamed to NAME.orlop-TIME. No symlink is followed. Blocks. */
+ * that directory has the files of the last update. What the app has added or changed stays so. If the commit changes the
+ * same file, its version is written to NAME.orlop-TIME. No symlink is followed. Blocks. */
 #ifndef ORLOP_RUNTIME_FS_COMMIT_FILES_H
 #define ORLOP_RUNTIME_FS_COMMIT_FILES_H
 

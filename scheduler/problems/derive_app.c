@@ -110,7 +110,7 @@ static void report_oom_kill(const struct subject *x, const struct task *t) {
                    state_task_name(t, name));
 }
 
-/* The container that has renamed the files may have failed since, and been rolled back. */
+/* The container that has written the files may have failed since, and been rolled back. */
 static void check_displaced_files(const struct subject *x) {
     enum { REPORTED_MS = 24 * 3600 * 1000 };
     list_each_entry (const struct task, t, &x->svc->tasks, service_link) {
@@ -118,7 +118,7 @@ static void check_displaced_files(const struct subject *x) {
             continue;
         problem_report(
             x->to, finding_of(x, PROBLEM_FILES_DISPLACED),
-            "a commit has replaced files that the app had changed; its versions are now %s on %s",
+            "both the app and a commit have changed some files; the unused versions are %s on %s",
             t->more->displaced_files, t->node->name);
         return;
     }

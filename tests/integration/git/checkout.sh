@@ -77,13 +77,13 @@ case_files_follow_the_commit() {
     expect "the app's files" "app app app app" "$(inside files 'cd /conf; cat edited both dropped-edited added')"
     expect "the names" "added both dropped-edited edited followed link new script" "$(inside files 'ls /conf')"
     expect "the other service" "$untouched" "$(container files other)"
-    expect_absent "problems" "files_displaced|replaced files" orlop status
+    expect_absent "problems" "files_displaced|unused versions" orlop status
 
     echo 3 >conf/both && deploy files "changes what the app has changed"
-    expect "both versions" "3 app" "$(inside files 'cat /conf/both /conf/both.orlop-*')"
-    eventually "replaced files that the app had changed.*files_checkout-conf/_data/checkout/conf/both.orlop-" orlop status
+    expect "both versions" "app 3" "$(inside files 'cat /conf/both /conf/both.orlop-*')"
+    eventually "both the app and a commit have changed.*files_checkout-conf/_data/checkout/conf/both.orlop-" orlop status
     expect_code 0 orlop app rollback files
-    eventually "^1 app$" inside files 'cat /conf/both /conf/both.orlop-*'
+    eventually "^app 3 1$" inside files 'cat /conf/both /conf/both.orlop-*'
     finish files
 }
 
@@ -93,7 +93,7 @@ case_an_app_cannot_redirect_the_update() {
     compose 1 'volumes: ["./conf:/conf"]' && start links
     inside links "cd /conf; rm -r sub file; ln -s $test_dir/outside sub; ln -s $test_dir/outside/file file"
     echo 2 | tee conf/{file,sub/file} >/dev/null && deploy links
-    expect "the commit's files" "2 2" "$(inside links 'cat /conf/file /conf/sub/file')"
+    expect "the commit's files" "2 2" "$(inside links 'cat /conf/file.orlop-* /conf/sub/file')"
     expect_empty "the links' target" ls -A "$test_dir/outside"
     finish links
 }
