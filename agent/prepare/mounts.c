@@ -13,6 +13,7 @@
 #include "agent/prepare/checkout.h"
 #include "agent/prepare/dirs.h"
 #include "agent/prepare/etc.h"
+#include "agent/prepare/host_path_mount.h"
 #include "agent/prepare/microvm.h"
 #include "agent/prepare/orphans.h"
 #include "agent/prepare/quota.h"
@@ -410,6 +411,10 @@ static int add_docker_socket(struct mounts *m, const char *target, struct err *e
 }
 
 static int add_host_path(struct mounts *m, const Orlop__Mount *mount, struct err *err) {
+    const bool may_have_data = !mount->read_only && !mount->is_socket && *mount->source == '/';
+    const int r = may_have_data ? host_path_mount_check(m->in->paths, mount->source, err) : 0;
+    if (r < 0) return r;
+
     if (m->vm) return microvm_add_bind(m->vm, mount, err);
     if (docker_socket_is(m->in->task->spec, mount)) return add_docker_socket(m, mount->target, err);
     if (*mount->source != '/')

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "host_path_mount.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "proto/base/fd.h"
+#include "proto/base/str.h"
+#include "proto/base/subpath.h"
+
+#define RECORDS "host-paths"
+
+static bool is_mount_point(const char *path) {
+    struct statx sx;
+    return statx(AT_FDCWD, path, 0, 0, &sx) == 0 && (sx.stx_attributes & STATX_ATTR_MOUNT_ROOT);
+}
+
+/* Returns false at the root directory, which becomes "". */
+static bool remove_last_component(char *path) {
+    char *slash = strrchr(path, '/');
+    if (slash) *slash = '\0';
+    return slash && *path;
+}
+
+/* The mount point of the file system on which PATH is, or would be created. "" is the root file system. */
+static void find_mount_point(const char *path, char ret[static PATH_MAX]) {
+    char existing[PATH_MAX];
+    snprintf(existing, sizeof existing, "%s", path);
+    while (!realpath(existing, ret)) {
+        *ret = '\0';
+        if (!remove_last_component(existing)) return;
+    }
+    while (!is_mount_point(ret) && remove_last_component(ret)) continue;
+    if (str_eq(ret, "/")) *ret = '\0';
+}
+
+/* A full disk must not keep a container from starting, and the next start retries. */
+static void record_mount_point(const struct paths *p, const char *record, const char *mount_point) {
+    char dir[PATHS_FULL_MAX];
+    (void) unlink(record);
+    if (!*mount_point || fd_mkdirs(AT_FDCWD, paths_state(p, RECORDS, dir), 0700) < 0) return;
+
+    auto_fd int records = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (records >= 0 && symlink(mount_point, record) == 0) (void) fsync(records);
+}
+
+int host_path_mount_check(const struct paths *p, const char *path, struct err *err) {
+    char record[PATHS_FULL_MAX + 32], was[PATH_MAX] = "", now[PATH_MAX];
+    snprintf(record, sizeof record, "%s/" RECORDS "/%016llx", p->state,
+             (unsigned long long) str_hash(path, strlen(path)));
+    (void) !readlink(record, was, sizeof was - 1);
+    find_mount_point(path, now);
+    if (str_eq(was, now)) return 0;
+
+    /* A path that leads to another mounted file system was moved there on purpose. */
+    const bool is_on_outer_file_system = *was && (!*now || subpath_of(was, now));
+    if (is_on_outer_file_system && !is_mount_point(was))
+        return err_say(err, -ENODATA,
+                       "no disk is mounted at %.80s: mount it, or start without it after `rm %s`",
+                       was, record);
+
+    record_mount_point(p, record, now);
+    return 0;
+}
