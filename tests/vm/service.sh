@@ -266,7 +266,7 @@ power_cut() {
     expect "what the polite one said" "hello bye hello hello" "$(said)"
 }
 
-# The package goes with an app running; purged, it leaves nothing.
+# The package goes with an app running; purged, it leaves only that app's data.
 removed() {
     (cd $shop && orlop down -v >/dev/null) || fail "down shop"
     dpkg -r orlop || fail "dpkg -r"
@@ -276,7 +276,8 @@ removed() {
     expect_empty "links" eval "ip -o link show | grep -o 'ol[vg][^:@]*'"
     expect_empty "mounts" grep -E ' /(var/lib|run)/orlop' /proc/self/mounts
     expect_absent "processes" orlop ps -e -ww -o exe=
-    dpkg -P orlop || fail "dpkg -P"
+    expect_output 0 'has the data of apps, so it was kept' dpkg -P orlop
+    expect_code 0 rm -r /var/lib/orlop
     expect_empty "files" find / -xdev -ignore_readdir_race \( -path /proc -o -path /job -o -path "$root" -o -path $work -o -path /sys \) -prune -o -name '*orlop*' -print
 }
 
