@@ -34,8 +34,8 @@ struct directory_id {
 struct volume_record {
     struct directory_id current;
     uint64_t has_had_files;
-    struct directory_id former; /* the directory that it was last copied from, or zeros */
-    int64_t copied_unix_ms;
+    uint64_t reserved[2];
+    int64_t current_since_unix_ms; /* 0: since its creation */
 };
 
 struct found_directory {
@@ -59,9 +59,14 @@ static enum verdict compare_with_record(const struct found_directory *now,
     if (is_same_directory(now->id, record->current)) return SAME;
     if (!now->has_files) return record->has_had_files ? EMPTY : COPY;
 
-    /* After a move to another disk, the old files often stay below its mount point. */
-    const bool is_untouched = now->changed_unix_ms < record->copied_unix_ms;
-    return is_same_directory(now->id, record->former) && is_untouched ? OUTDATED : COPY;
+    if (!record->has_had_files) return COPY;
+
+    /* After a move to another disk, the old files often stay below its mount point. A copy of the current directory is
+     * always newer than that directory. */
+    const int64_t born_ms = (int64_t) (record->current.birth_ns / 1000000);
+    const int64_t since_ms =
+        record->current_since_unix_ms ? record->current_since_unix_ms : born_ms;
+    return now->changed_unix_ms < since_ms ? OUTDATED : COPY;
 }
 
 /* --- the volumes that are missing now -------------------------------------------------------- */
@@ -187,10 +192,7 @@ static int delete_record(const struct volume_hold *h) {
 static void update_record(const struct paths *p, const char *path, const struct volume_record *was,
                           const struct found_directory *now) {
     struct volume_record record = *was;
-    if (was->has_had_files && !is_same_directory(now->id, was->current)) {
-        record.former = was->current;
-        record.copied_unix_ms = clock_unix_ms();
-    }
+    if (!is_same_directory(now->id, was->current)) record.current_since_unix_ms = clock_unix_ms();
     record.current = now->id;
     record.has_had_files |= now->has_files;
     if (memcmp(&record, was, sizeof record) != 0)
@@ -216,7 +218,7 @@ static const char *find_reason_to_refuse(const char *name, int volume,
     case EMPTY:
         return "an empty directory has taken its place";
     case OUTDATED:
-        return "its directory is the one that it was copied from";
+        return "an older copy has taken its place";
     case COPY:
         return copy_is_arriving(name, volume) ? "files are still being copied into it" : NULL;
     case SAME:
@@ -225,6 +227,7 @@ static const char *find_reason_to_refuse(const char *name, int volume,
     return NULL;
 }
 
+/* Returns 1 if the volume can be used and has files. */
 static int check_held(const struct volume_hold *h, struct err *err) {
     const char *name = h->name;
     struct volume_record record;
@@ -246,7 +249,7 @@ static int check_held(const struct volume_hold *h, struct err *err) {
             tenant_bare(name), reason);
 
     update_record(h->paths, h->record, &record, &now);
-    return 0;
+    return now.has_files;
 }
 
 static int take_hold(struct volume_hold *h, const struct paths *p, const char *name,
@@ -274,10 +277,11 @@ static int check_volume(const struct paths *p, const char *name, int64_t wait_ms
 }
 
 int volume_identity_check(const struct paths *p, const char *name, struct err *err) {
-    return check_volume(p, name, LOCK_WAIT_MS, err);
+    const int r = check_volume(p, name, LOCK_WAIT_MS, err);
+    return r < 0 ? r : 0;
 }
 
-static void check_recorded_volumes(const struct paths *p) {
+static void check_recorded_volumes(const struct paths *p, struct strv *with_files) {
     char path[PATHS_FULL_MAX], name[NAME_MAX + 1];
     DIR *d = opendir(paths_state(p, RECORDS, path));
     for (const struct dirent *e; (e = fd_next_entry(d));) {
@@ -285,7 +289,8 @@ static void check_recorded_volumes(const struct paths *p) {
         if (!suffix || !str_eq(suffix, SUFFIX)) continue;
 
         snprintf(name, sizeof name, "%.*s", (int) (suffix - e->d_name), e->d_name);
-        if (volumes_name_ok(name)) (void) check_volume(p, name, 0, NULL);
+        if (volumes_name_ok(name) && check_volume(p, name, 0, NULL) > 0)
+            (void) !strv_add(with_files, name);
     }
     if (d) closedir(d);
 }
@@ -300,8 +305,8 @@ static void adopt_unrecorded_volumes(const struct paths *p) {
     if (d) closedir(d);
 }
 
-void volume_identity_check_all(const struct paths *p) {
-    check_recorded_volumes(p);
+void volume_identity_check_all(const struct paths *p, struct strv *with_files) {
+    check_recorded_volumes(p, with_files);
     adopt_unrecorded_volumes(p);
 }
 

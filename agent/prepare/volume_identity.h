@@ -4,7 +4,7 @@
  * STATE/volume-ids/NAME.id records which directory the volume is: the inode and birth time of `_data`, or of a micro-VM's disk.
  * The record is on the state disk, because the check must work after a reboot without a scheduler. Nothing is stored in
  * the volume, so any tool can copy it. Another directory with files is adopted as a copy. The volume is missing if its
- * directory is gone, is another and empty one, or is the one that it was copied from. Any thread; blocks unless marked. */
+ * directory is gone, is another and empty one, or has not changed since the recorded one became current. Any thread; blocks unless marked. */
 #ifndef ORLOP_AGENT_PREPARE_VOLUME_IDENTITY_H
 #define ORLOP_AGENT_PREPARE_VOLUME_IDENTITY_H
 
@@ -15,8 +15,8 @@
 /* Call before each use of the volume NAME, and after its creation. Returns 0 also if it has never existed here.
  * -ENODATA: it is missing. -EBUSY: it is being replaced or removed. */
 must_use int volume_identity_check(const struct paths *p, const char *name, struct err *err);
-/* Checks all volumes of the node. */
-void volume_identity_check_all(const struct paths *p);
+/* Checks all volumes of the node. Adds those that have files and are not missing to WITH_FILES, as far as memory allows. */
+void volume_identity_check_all(const struct paths *p, struct strv *with_files);
 
 /* The results of the last checks. These do not block. */
 bool volume_identity_is_missing(const char *name);

@@ -24,12 +24,19 @@ static struct disk_space measure_separate_disk(const struct paths *p) {
 static void run_check(void *ctx) {
     struct identity_watch *w = ctx;
     w->measured = measure_separate_disk(&w->core->paths);
-    volume_identity_check_all(&w->core->paths);
+    volume_identity_check_all(&w->core->paths, &w->found);
 }
 
 static void on_checked(void *ctx) {
     struct identity_watch *w = ctx;
     w->has_checked = true;
+    if (!w->closed && w->n_reported == w->with_files.n) {
+        strv_fini(&w->with_files);
+        w->with_files = w->found;
+        w->found = (struct strv){0};
+        w->n_reported = 0;
+    }
+    strv_fini(&w->found);
     disk_space_to_pb(&w->measured, &w->disk);
     if (!w->closed) timer_start(&w->timer, w->core->loop, CHECK_INTERVAL_MS, start_check, w);
 }
@@ -48,6 +55,8 @@ void identity_watch_start(struct identity_watch *w, struct core *core) {
 void identity_watch_close(struct identity_watch *w) {
     w->closed = true;
     timer_stop(&w->timer);
+    strv_fini(&w->with_files);
+    w->n_reported = 0;
     strv_fini(&w->missing);
 }
 
@@ -60,5 +69,10 @@ Orlop__VolumeReport *identity_watch_report(struct identity_watch *w) {
     w->report.missing = w->missing.v;
     w->report.n_missing = w->missing.n;
     w->report.disk = w->disk.bytes ? &w->disk : NULL;
+
+    const size_t left = w->with_files.n - w->n_reported;
+    w->report.n_with_files = left < REPORTED_MAX ? left : REPORTED_MAX;
+    w->report.with_files = left ? w->with_files.v + w->n_reported : NULL;
+    w->n_reported += w->report.n_with_files;
     return &w->report;
 }

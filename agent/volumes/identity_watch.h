@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Checks all named volumes periodically (prepare/volume_identity.h), and reports the missing ones in heartbeats,
- * with the free space of their disk. Event loop only. */
+/* Checks all named volumes periodically (prepare/volume_identity.h), and reports in heartbeats which are missing,
+ * which have files, and the free space of their disk. Event loop only. */
 #ifndef ORLOP_AGENT_VOLUMES_IDENTITY_WATCH_H
 #define ORLOP_AGENT_VOLUMES_IDENTITY_WATCH_H
 
@@ -12,6 +12,9 @@ struct identity_watch {
     struct timer timer;
     bool has_checked, closed;
     struct strv missing;
+    struct strv found;          /* owned by the running check */
+    struct strv with_files;     /* from an earlier check */
+    size_t n_reported;          /* of those */
     struct disk_space measured; /* owned by the running check; zeros: there is no separate disk */
     Orlop__DiskSpace disk;
     Orlop__VolumeReport report;

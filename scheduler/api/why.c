@@ -131,8 +131,8 @@ static void explain_lost_disk(struct why *w, const struct task *t, const char *n
     }
     why_printf(w,
                "%s: waiting for that node. If its disk is lost, `orlop restore %s "
-               "--from SOURCE` restores a backup, or a snapshot that is on another node, or "
-               "`orlop node rm --force %s` starts with an empty volume",
+               "--from SOURCE` restores a backup, or a snapshot that is on another node. To start "
+               "empty, run `orlop node rm --force %s`, and remove the volume",
                name, t->service->name, t->node->name);
 }
 

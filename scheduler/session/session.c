@@ -6,6 +6,7 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "scheduler/state/rows.h"
 #include "view.h"
 
 enum { UP_BUDGET_BYTES = 32 << 20 }; /* one decoded AgentUp */
@@ -27,6 +28,7 @@ void session_unref(struct session *s) {
     view_free_parts(&s->out);
     mem_free(s->answer);
     view_sent_fini(&s->sent);
+    rows_fini(&s->unrecorded_copies, mem_free);
     arena_fini(&s->hello_arena);
     mem_free(s);
 }

@@ -51,6 +51,7 @@ struct session {
     bool want_full, up_proposed, leased_proposed;
     bool volumes_asked, volumes_proposed; /* volumes.h */
     struct bus_stream *volumes;           /* the pending volume query, or NULL */
+    struct map unrecorded_copies; /* volume -> when the node has first reported it; volumes.h */
     struct view_sent sent;
     struct list out;          /* struct view_part: packed AgentDown messages */
     struct view_part *answer; /* to the newest heartbeat; sent before OUT */

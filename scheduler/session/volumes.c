@@ -4,9 +4,13 @@
 #include <errno.h>
 
 #include "bus.pb-c.h"
+#include "proto/base/clock.h"
 #include "proto/base/log.h"
+#include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/model/upgrade.h"
 #include "scheduler/state/apply/apply.h"
+#include "scheduler/state/data/data_records.h"
 #include "scheduler/state/data/locality.h"
 
 enum { VOLUMES_BUDGET_BYTES = 32 << 20 };
@@ -87,7 +91,10 @@ void session_search_lost_volumes(struct session *s) {
     if (s->volumes_asked) s->refs++;
 }
 
-/* --- volumes that the node reports as missing ------------------------------------------------ */
+/* --- volumes that the node reports ----------------------------------------------------------- */
+
+/* A report can be older than a move or a removal, so a copy counts only if later checks of the node find it too. */
+enum { COPY_CONFIRMED_MS = 8000, COPY_FORGOTTEN_MS = 120000 };
 
 enum { REPORTS_AT_ONCE = 256 }; /* the next heartbeat continues */
 
@@ -98,16 +105,20 @@ struct volume_reports {
     size_t n;
 };
 
-static void add_report(struct volume_reports *x, const char *volume, bool is_missing) {
+#define REPORT(name) ORLOP__ENTRY_VOLUME__REPORT__##name
+
+static void add_report(struct volume_reports *x, const char *volume,
+                       Orlop__EntryVolume__Report report) {
     char *name = x->n < REPORTS_AT_ONCE ? arena_strdup(x->arena, volume) : NULL;
     Orlop__Entry *e = name ? new_volume_entry(x->session, name, x->arena) : NULL;
     if (!e) return;
 
-    e->volume->report =
-        is_missing ? ORLOP__ENTRY_VOLUME__REPORT__MISSING : ORLOP__ENTRY_VOLUME__REPORT__RETURNED;
+    e->volume->report = report;
     x->entries[x->n++] = e;
-    log_warn(is_missing ? "volume.missing" : "volume.returned", "node=\"%s\" volume=\"%s\"",
-             e->volume->node, name);
+    log_warn(report == REPORT(MISSING)    ? "volume.missing"
+             : report == REPORT(RETURNED) ? "volume.returned"
+                                          : "volume.copy_found",
+             "node=\"%s\" volume=\"%s\"", e->volume->node, name);
 }
 
 /* REPORTED gets the volumes that the node has named and that belong there. */
@@ -118,9 +129,32 @@ static int add_newly_missing(struct volume_reports *x, const struct node *n,
         if (strchr(volume, '/') || !home || !str_eq(home, n->name) || map_get(reported, volume))
             continue;
         if (map_set(reported, volume, x) < 0) return -ENOMEM;
-        if (!locality_is_missing(n->state, volume)) add_report(x, volume, true);
+        if (!locality_is_missing(n->state, volume)) add_report(x, volume, REPORT(MISSING));
     }
     return 0;
+}
+
+static bool is_copy_confirmed(struct session *s, const char *volume) {
+    const int64_t now_ms = clock_mono_ms();
+    int64_t *since_ms = map_get(&s->unrecorded_copies, volume);
+    if (since_ms && now_ms - *since_ms < COPY_FORGOTTEN_MS)
+        return now_ms - *since_ms >= COPY_CONFIRMED_MS;
+
+    mem_free(map_del(&s->unrecorded_copies, volume));
+    since_ms = mem_dup(&now_ms, sizeof now_ms);
+    if (since_ms && map_set(&s->unrecorded_copies, volume, since_ms) < 0) mem_free(since_ms);
+    return false;
+}
+
+static void add_unrecorded_copies(struct volume_reports *x, const struct node *n,
+                                  const Orlop__VolumeReport *m) {
+    for (size_t i = 0; upgrade_is_complete(n->state->rules) && i < m->n_with_files; i++) {
+        const char *volume = m->with_files[i];
+        if (!data_records_is_unrecorded_copy(n, volume))
+            mem_free(map_del(&x->session->unrecorded_copies, volume));
+        else if (is_copy_confirmed(x->session, volume))
+            add_report(x, volume, REPORT(FOUND_COPY));
+    }
 }
 
 static void on_reports_applied(void *ctx, int status, uint64_t idx) {
@@ -133,7 +167,7 @@ static void on_reports_applied(void *ctx, int status, uint64_t idx) {
 void session_handle_volume_report(struct session *s, const Orlop__VolumeReport *m) {
     struct sched *sched = s->agents->sched;
     const struct node *n = state_node(&sched->state, s->agent->name);
-    if (!m || !n || (!m->n_missing && !n->has_lost)) return;
+    if (!m || !n || (!m->n_missing && !m->n_with_files && !n->has_lost)) return;
     if (s->volumes_proposed) return;
 
     SCOPED_ARENA(a, VOLUMES_BUDGET_BYTES);
@@ -143,8 +177,9 @@ void session_handle_volume_report(struct session *s, const Orlop__VolumeReport *
 
     const char *volume;
     for (size_t i = 0; is_complete && (volume = locality_next_missing(n, &i));)
-        if (!map_get(&reported, volume)) add_report(&x, volume, false);
+        if (!map_get(&reported, volume)) add_report(&x, volume, REPORT(RETURNED));
     map_fini(&reported);
+    add_unrecorded_copies(&x, n, m);
 
     s->volumes_proposed = x.n && sched_propose(sched, x.entries, x.n, on_reports_applied, s) == 0;
     if (s->volumes_proposed) s->refs++;

@@ -9,7 +9,7 @@
 
 /* For a synchronized session. The next call retries a failure. */
 void session_search_lost_volumes(struct session *s);
-/* Proposes what has changed in the volumes that the node reports as missing. M may be NULL. */
+/* Proposes what has changed in the volumes that the node reports as missing, and the copies that the cluster does not know. M may be NULL. */
 void session_handle_volume_report(struct session *s, const Orlop__VolumeReport *m);
 
 #endif

@@ -122,6 +122,7 @@ enum {
     RULES_STORED_RELEASE = 10, /* an app stores its accepted release, and at most one candidate */
     RULES_SURVIVOR_RESTARTS = 10, /* a container that outlived its replacement keeps its files */
 
+    RULES_AWAITED_LOSSES = 11, /* a service waits for data that was lost with a node */
     RULES_SHARED_START_FIRST = 11, /* `order: start-first` also holds for a service with writable mounts */
 };
 /* clang-format on */

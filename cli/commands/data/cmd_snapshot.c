@@ -12,6 +12,7 @@
 #include "proto/base/mem.h"
 #include "snapshot_api.pb-c.h"
 #include "snapshot_files.h"
+#include "snapshot_prune.h"
 #include "snapshot_verify.h"
 
 static const struct usage create_usage = {
@@ -165,6 +166,7 @@ static const struct cli_command verbs[] = {
     {"ls", "list the snapshots", snapshot_ls},
     {"inspect", "show snapshot details", snapshot_inspect},
     {"rm", "remove snapshots", snapshot_rm},
+    {"prune", "remove the snapshots of removed containers", snapshot_prune},
     {"export", "export a snapshot to a file", snapshot_export},
     {"import", "import a snapshot from a file", snapshot_import},
     {"copy", "copy a snapshot to another node or to S3", snapshot_copy},

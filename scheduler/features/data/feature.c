@@ -64,14 +64,17 @@ static void report_loss(const struct problem_sink *to, const struct state *s, Or
     const char *quote = is_path ? "'" : "";
     if (svc && !is_path) e.name = tenant_bare(e.name);
     snprintf(remedy, sizeof remedy,
-             "restore it from a snapshot or a complete backup, or keep the current files with "
+             "restore it from a snapshot or a complete backup, or %s with "
              "`orlop data rm --node %s %s%s%s`",
-             e.node, quote, e.name, quote);
+             e.awaited ? "start with whatever files are there" : "keep the current files", e.node,
+             quote, e.name, quote);
     const struct finding f = {
         .kind = PROBLEM_DATA_LOST, .node = e.node, .service = svc, .remedy = remedy};
-    problem_report(to, f, "node %s rejoined without its state, and %s lost %s%s", e.node,
-                   is_path || e.kind == DATA_KIND(VOLUME) ? "may have" : "has",
-                   data_describe(&e, what),
+    const char *event = !state_node(s, e.node) ? "was removed with"
+                        : is_path || e.kind == DATA_KIND(VOLUME)
+                            ? "rejoined without its state, and may have lost"
+                            : "rejoined without its state, and has lost";
+    problem_report(to, f, "node %s %s %s%s", e.node, event, data_describe(&e, what),
                    describe_other_records_on_node(s, e.node, svc, true, others));
 }
 
@@ -107,8 +110,7 @@ static void report_diverged_record(const struct problem_sink *to, const struct s
                               .delay_ms = e->salvage ? PROBLEM_STARTUP_MS : 0,
                               .remedy = remedy};
     problem_report(to, f,
-                   "node %s has a diverged copy of %s %s, which was restored elsewhere while that "
-                   "node was down%s",
+                   "node %s has a diverged copy of %s %s; the current copy is on another node%s",
                    e->node, is_volume ? "volume" : "host path", name,
                    describe_other_records_on_node(s, e->node, svc, false, others));
 }

@@ -11,6 +11,7 @@
 #include "scheduler/features/sandboxes/state/table.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/features/snapshots/state/standbys.h"
+#include "scheduler/features/snapshots/state/swaps.h"
 #include "scheduler/state/data/removed_clones.h"
 #include "scheduler/state/rows.h"
 
@@ -175,6 +176,31 @@ static void add_standby_only_volumes(struct data_listing *x) {
             m->size_bytes = p->bytes;
             PB_LIST_ADD(a, &x->response, entries, m);
         }
+    }
+}
+
+/* The source of a move keeps its files until the service has run on the target. */
+static void add_previous_copies(struct data_listing *x) {
+    const struct state *s = &x->op.sched->state;
+    const size_t n_current = x->data.n;
+    struct arena *a = &x->op.arena;
+    for (size_t i = 0; i < n_current; i++) {
+        const Orlop__DataEntry *e = x->data.v[i];
+        const Orlop__Swap *w =
+            e->kind == DATA_KIND(VOLUME) && !e->diverged ? snaps_find_app_swap(s, e->app) : NULL;
+        const char *node = w ? swaps_node_with_previous_copy(w, e->name) : NULL;
+        Orlop__DataInfo *m = node && !*x->request->node ? pb_new(a, data_info) : NULL;
+        if (!m) continue;
+
+        const Orlop__DataInfo *current = x->response.entries[i];
+        m->name = current->name;
+        m->app = current->app;
+        m->kind = current->kind;
+        m->node = arena_strdup(a, node);
+        m->state = "previous";
+        m->excluded = "it is a previous copy";
+        m->backup_known = true;
+        PB_LIST_ADD(a, &x->response, entries, m);
     }
 }
 
@@ -351,6 +377,7 @@ static int start_listing(struct operation *op) {
         r = add_entry_to_size_request(x, x->data.v[i]);
     }
     if (!r && !op->arena.exhausted) r = add_snapshots_of_unused_volumes(x);
+    if (!r && !op->arena.exhausted) add_previous_copies(x);
     add_standby_only_volumes(x);
     add_paused_sandboxes(x);
     if (r < 0 || op->arena.exhausted) return err_say(&op->err, -ENOMEM, "out of memory");

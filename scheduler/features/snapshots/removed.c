@@ -26,7 +26,6 @@ struct removed_op {
     Orlop__EntrySnapAdd entry;
     struct create_capture capture;
     bool is_attempting; /* `choice` is set, and its nodes collect no garbage */
-    size_t n_to_expire; /* grows while the tenant's quota is too small */
     int64_t retry_ms;
     struct err failure; /* of the last attempt */
 };
@@ -74,14 +73,13 @@ static int propose_removed_data_snapshot(struct operation *op) {
     return r < 0 ? r : op_propose(op, ORLOP__ENTRY__WHAT_SNAP_ADD, e, check_snapshot_was_recorded);
 }
 
-static int set_snapshot_name_and_expiry(struct removed_op *o) {
+static int name_snapshot(struct removed_op *o) {
     struct sched *s = o->op.sched;
     Orlop__Snap *m = &o->choice.snap;
     m->moment_unix_ms = sched_now_ms(s);
     m->name = create_unique_snapshot_name(&o->choice.arena, &s->state, o->app, "removed",
                                           m->moment_unix_ms);
     m->id = str_hash(o->app, strlen(o->app)) ^ s->state.applied_idx;
-    removed_choose_expired_snapshots(&s->state, &o->choice.arena, &o->entry, o->n_to_expire);
     return o->choice.arena.exhausted ? -ENOMEM : 0;
 }
 
@@ -100,8 +98,7 @@ static int capture_removed_task_data(struct operation *op) {
     x->n_removal_attempts++;
     int r = removed_select_snapshot_data(first, &o->choice, &o->entry);
     for (size_t i = 0; map_next(&o->choice.nodes, &i, &node, NULL);) snap_gc_hold(x, node, o->app);
-    if (r < 0 || set_snapshot_name_and_expiry(o) < 0)
-        return err_say(&op->err, -ENOMEM, "out of memory");
+    if (r < 0 || name_snapshot(o) < 0) return err_say(&op->err, -ENOMEM, "out of memory");
     if (!map_len(&o->choice.nodes)) return propose_removed_data_snapshot(op);
     return create_capture_begin(&o->capture, op, &o->choice, &o->entry,
                                 propose_removed_data_snapshot);
@@ -113,8 +110,7 @@ static int back_off(struct operation *op) {
     if (!str_eq(o->failure.text, op->err.text))
         log_warn("snapshot.removed", "app=%s error=\"%s\" next=\"retry\"", o->app, op->err.text);
     o->failure = op->err;
-    if (op->err.code == -EDQUOT)
-        o->n_to_expire = o->entry.n_expired_ids + 1 + o->entry.n_expired_ids / 2;
+
     o->retry_ms = o->retry_ms ? 2 * o->retry_ms : REMOVED_RETRY_MS;
     if (o->retry_ms > REMOVED_RETRY_MAX_MS) o->retry_ms = REMOVED_RETRY_MAX_MS;
     return op_delay(op, o->retry_ms, capture_removed_task_data);

@@ -215,6 +215,13 @@ static void wait_for_leases(struct swap_phase *p, const Orlop__Swap *w) {
     }
 }
 
+/* The source of the move still has the files, and nothing else does. */
+static void fail_if_target_was_removed(struct swap_phase *p, const Orlop__Swap *w) {
+    const char *target = swaps_unproven_target(w);
+    if (target && !state_node(&p->x->sched->state, target))
+        err_say(&p->failed, -EHOSTDOWN, "node %s was removed", target);
+}
+
 static void poll_swap(struct swap_phase *p, const Orlop__Swap *w) {
     struct sched *s = p->x->sched;
     const char *node;
@@ -231,6 +238,7 @@ static void poll_swap(struct swap_phase *p, const Orlop__Swap *w) {
         sched__wake_loop(s);
         return;
     }
+    fail_if_target_was_removed(p, w);
     wait_for_leases(p, w);
     bool complete = !p->failed.code && !p->waiting.code &&
                     (w->phase == ORLOP__SWAP__PHASE__SWAPPING ||

@@ -21,7 +21,8 @@ static bool has_lost_data(const struct service *svc) {
         if (t->newer || rule_final(t)) continue;
         const struct node *n =
             data_required_node(svc->app->state, svc, t->spec, t->def, t->slot, what);
-        if (n && (n->up ? n->has_lost && locality_check_volumes(t, NULL) < 0 : !n->returning_idx))
+        if (n && !n->up ? !n->returning_idx
+                        : (!n || n->has_lost) && locality_check_volumes(t, NULL) < 0)
             return true;
     }
     return false;

@@ -45,6 +45,12 @@ int apply__end_all(struct state *s, struct node *n, const char *why) {
     return r;
 }
 
+static int add_node(struct state *s, const char *name, struct node **ret) {
+    const int r = state__add_node(s, name, ret);
+    if (!r) locality_node_added(*ret);
+    return r;
+}
+
 static int lose_state_directory(struct state *s, struct node *n) {
     auto_data_list struct data_list before = {0};
     int r = data_list(
@@ -67,7 +73,7 @@ int apply__node_register(struct state *s, const Orlop__EntryNodeRegister *e, str
     if (!n && map_len(&s->nodes) >= state_nodes_max(s))
         return err_say(why, -ENOSPC, "the cluster has reached its limit of %u nodes",
                        state_nodes_max(s));
-    int r = !n ? state__add_node(s, e->node, &n) : fresh ? lose_state_directory(s, n) : 0;
+    int r = !n ? add_node(s, e->node, &n) : fresh ? lose_state_directory(s, n) : 0;
     /* Its agent has deleted the sandboxes before it said Hello. */
     if (!r && fresh) r = apply__end_all(s, n, "the node rejoined with an empty state directory");
     if (!r) r = state__set_node_inventory(n, e->inventory);
@@ -119,6 +125,8 @@ static void apply_volume_report(struct state *s, const Orlop__EntryVolume *e) {
 
 /* A node has the volume; or, without one, nobody waits for it any more. */
 int apply__volume(struct state *s, const Orlop__EntryVolume *e) {
+    if (e->report == ORLOP__ENTRY_VOLUME__REPORT__FOUND_COPY)
+        return data_records_add_found_copy(s, e->volume, state_node(s, e->node));
     if (e->report) {
         apply_volume_report(s, e);
         return 0;

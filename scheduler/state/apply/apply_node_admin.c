@@ -93,16 +93,16 @@ int apply_admits_node_removal(const struct state *s, const struct node *n, bool 
     const struct task *t = find_pinned_task(n, what);
     const char *volume =
         !t && s->rules >= RULES_LOST_VOLUMES ? locality_find_used_volume_on(s, n) : NULL;
+    /* The state stores these errors, so older versions keep their text. */
+    const char *loses = locality_awaits_losses(s) ? "loses any data on that node" : NULL;
     if (volume) /* of a stopped or pending service */
-        return err_say(why, -EBUSY,
-                       "an app needs volume %s of node %s; with --force, it starts with an empty "
-                       "volume on another node",
-                       volume, n->name);
+        return err_say(why, -EBUSY, "an app needs volume %s of node %s; with --force, it %s",
+                       volume, n->name,
+                       loses ? loses : "starts with an empty volume on another node");
     if (!t) return s->rules >= RULES_ONLY_COPY ? only_copy_check_node(n, why) : 0;
-    return err_say(
-        why, -EBUSY,
-        "%s waits for node %s: %s is there; with --force, it starts without that on another node",
-        state_task_name(t, name), n->name, what);
+    return err_say(why, -EBUSY, "%s waits for node %s: %s is there; with --force, it %s",
+                   state_task_name(t, name), n->name, what,
+                   loses ? loses : "starts without that on another node");
 }
 
 /* Ends N's tasks, releases their resources and unlinks them from N. */
@@ -131,12 +131,13 @@ int apply__node_remove(struct state *s, const Orlop__NodeRemoveRequest *r, struc
         e = apply__principal_remove(s, &p, why);
     }
     if (!e) e = app_history_record_lost_logs(s, n);
+    if (!e) e = data_records_on_node_removed(s, n);
     if (!e) e = detach_all_tasks(s, n);
     if (!e) e = STATE_FEATURES_CALL(disk_lost, s, n);
     if (!e) e = state__add_tombstone(s, TOMB_NODE, 0, n->name, NULL);
     if (e < 0) return e;
     app_history_forget_log_node(s, n);
-    locality_forget_node(s, n->name);
+    locality_node_removed(s, n);
     state__emit_node(s, CHANGE_NODE_REMOVED, n, NULL);
     state__delete_node(s, n);
     void *last;

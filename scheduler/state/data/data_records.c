@@ -3,10 +3,15 @@
 
 #include <errno.h>
 
+#include "bind_mounts.h"
 #include "data_apps.h"
+#include "data_policy.h"
 #include "proto/base/subpath.h"
+#include "proto/model/microvm.h"
 #include "removed_clones.h"
 #include "scheduler/state/rows.h"
+#include "scheduler/state/rules.h"
+#include "scheduler/state/swap_locks.h"
 #include "volname.h"
 
 enum { DATA_RECORDS_MAX = STATE_HOMES_MAX, DATA_ROW_BYTES = 1 << 20 };
@@ -68,6 +73,47 @@ int data_records_add_global(struct state *s, const char *volume, const struct no
     return add_record(s, &e);
 }
 
+/* A copy that a container uses is that of a global service, or is reported as a second copy (volume_groups.h). */
+bool data_records_is_unrecorded_copy(const struct node *n, const char *volume) {
+    const struct state *s = n->state;
+    if (strchr(volume, '/') || !locality_node(s, volume) || locality_is_on(s, volume, n->name))
+        return false;
+    if (data_records_has_volume(s, volume, n->name) || snaps_swap_of_volume(s, volume))
+        return false;
+
+    list_each_entry (const struct task, t, &n->tasks, node_link)
+        if (t->holds && volname_is_mounted_by_task(t, volume)) return false;
+    return true;
+}
+
+static bool service_has_standby(const struct state *s, const Orlop__DataEntry *e) {
+    const struct app *a = data_deployed_app(s, e->app);
+    const struct spec_service *def = a ? spec_find(a->spec, e->service) : NULL;
+    return def && def->def->standby;
+}
+
+int data_records_add_found_copy(struct state *s, const char *volume, const struct node *n) {
+    if (!n || !data_records_is_unrecorded_copy(n, volume)) return 0;
+
+    auto_data_list struct data_list current = {0};
+    int r = data_list(s, (struct data_filter){.node = locality_node(s, volume)}, &current);
+    for (size_t i = 0; !r && i < current.n; i++) {
+        const Orlop__DataEntry *original = current.v[i];
+        if (original->kind != DATA_KIND(VOLUME) || !str_eq(original->name, volume)) continue;
+
+        Orlop__DataEntry e = volume_entry(volume, n->name);
+        e.app = original->app;
+        e.service = original->service;
+        e.diverged = true;
+        e.since_unix_ms = s->now_ms;
+        /* The copy would block a failover to N, so it becomes a snapshot like the one that a failover leaves behind. */
+        e.salvage = service_has_standby(s, original);
+        e.swap = e.salvage ? str_hash(volume, strlen(volume)) ^ s->applied_idx : 0;
+        return add_record(s, &e);
+    }
+    return r;
+}
+
 static void remove_unneeded_project_files(struct state *s, const char *app) {
     char key[DATA_KEY_MAX];
     map_each (const Orlop__DataEntry, e, &s->data_records)
@@ -116,16 +162,62 @@ const Orlop__DataEntry *data_records_find_loss(const struct state *s) {
     return NULL;
 }
 
+static bool swap_replaces_loss(const Orlop__Swap *w, const Orlop__DataEntry *e);
+
+static bool task_uses_entry(const struct task *t, const Orlop__DataEntry *e) {
+    const Orlop__Service *def = t->def->def;
+    if (!str_eq(e->app, t->service->app->name)) return false;
+    if (e->kind != DATA_KIND(BIND))
+        return e->slot == t->slot && str_eq(e->service, t->service->name);
+
+    for (size_t i = 0; i < def->n_mounts; i++)
+        if (binds_is_host_path(def, def->mounts[i]) && subpath_of(def->mounts[i]->source, e->name))
+            return true;
+    return false;
+}
+
+static bool is_being_restored(const struct state *s, const Orlop__DataEntry *e) {
+    const Orlop__Swap *w = snaps_find_app_swap(s, e->app);
+    return w && w->phase == ORLOP__SWAP__PHASE__STARTING && !w->back && swap_replaces_loss(w, e);
+}
+
+int data_records_check_no_awaited_loss(const struct task *t, struct err *why) {
+    const struct state *s = t->service->app->state;
+    map_each (const Orlop__DataEntry, e, &s->data_diverged) {
+        if (!e->awaited || !task_uses_entry(t, e) || is_being_restored(s, e)) continue;
+
+        char what[DATA_TEXT_MAX];
+        Orlop__DataEntry shown = *e;
+        if (e->kind != DATA_KIND(BIND)) shown.name = tenant_bare(e->name);
+        return err_say(why, -ENODATA,
+                       "lost %.100s with node %.64s: use `orlop restore --from SOURCE`, or the "
+                       "`orlop data rm` command that `orlop status` shows",
+                       data_describe(&shown, what), e->node);
+    }
+    return 0;
+}
+
 /* A service waits for any other volume (locality.h). The scheduler cannot tell whether a host path has survived. */
-static bool restarts_empty_after_loss(const Orlop__DataEntry *e) {
+static bool needs_loss_record(const Orlop__DataEntry *e) {
     return !e->diverged && !e->lost && !*e->excluded &&
            (*e->task || e->kind == DATA_KIND(BIND) ||
             (e->kind == DATA_KIND(VOLUME) && e->per_node));
 }
 
+/* Caches and the copies of a global service start empty, and a sandbox returns to its last pause. */
+static bool service_waits_for(const struct state *s, const Orlop__DataEntry *e) {
+    if (!locality_awaits_losses(s) || e->per_node) return false;
+    const struct task *t = state_task(s, e->task);
+    return !t || !(data_policy_is_cache(t) || sandbox_is_app(t->spec->app) ||
+                   rule_is_oneshot(t->service));
+}
+
 /* An unresolved earlier loss keeps its time. */
 static int record_loss(struct state *s, Orlop__DataEntry e) {
     char key[DATA_KEY_MAX];
+    e.awaited = service_waits_for(s, &e);
+    e.task = "";
+    e.node_away = false;
     e.lost = e.diverged = true;
     e.since_unix_ms = s->now_ms;
     return map_get(&s->data_diverged, data_key(&e, key)) ? 0 : add_record(s, &e);
@@ -136,15 +228,23 @@ int data_records_on_node_disk_lost(struct state *s, const struct data_list *befo
     for (size_t i = 0; !r && s->rules >= RULES_DATA_RECORDS && i < before->n; i++) {
         Orlop__DataEntry e = *before->v[i];
         const bool on_host = e.kind == DATA_KIND(BIND) || e.kind == DATA_KIND(PROJECT_FILE);
-        const bool is_new_loss = restarts_empty_after_loss(&e);
         e.task = "";
         e.node_away = false;
         if (data_is_loss(&e)) e.swap = 0; /* a running restore has lost its files too */
         /* Host paths are outside the state directory, so they stay in the inventory. */
         if (data_is_loss(&e) || (on_host && (e.diverged || !data_deployed_app(s, e.app))))
             r = add_record(s, &e);
-        if (!r && is_new_loss) r = record_loss(s, e);
+        if (!r && needs_loss_record(before->v[i])) r = record_loss(s, *before->v[i]);
     }
+    return r;
+}
+
+int data_records_on_node_removed(struct state *s, const struct node *n) {
+    auto_data_list struct data_list list = {0};
+    int r = data_list(s, (struct data_filter){.node = n->name}, &list);
+    for (size_t i = 0; !r && i < list.n; i++)
+        if (needs_loss_record(list.v[i]) && service_waits_for(s, list.v[i]))
+            r = record_loss(s, *list.v[i]);
     return r;
 }
 
@@ -328,12 +428,23 @@ static bool is_restored_loss(const Orlop__DataEntry *e, const void *swap) {
 
 void data_records_swap_done(struct state *s, const Orlop__Swap *w) {
     if (data_records_find_loss(s)) data_records_remove(s, is_restored_loss, w);
+
+    /* The source was newer than the loss. That stays on record, but the service has data again. */
+    map_each (Orlop__DataEntry, e, &s->data_diverged)
+        if (swap_replaces_loss(w, e)) e->awaited = false;
+}
+
+/* The target of the move W was removed, and the undo has put the source's files back. */
+static bool is_loss_of_move_target(const Orlop__DataEntry *e, const void *swap) {
+    const Orlop__Swap *w = swap;
+    return e->awaited && w->kind == ORLOP__SWAP__KIND__MOVE && swap_replaces_loss(w, e);
 }
 
 int data_records_on_swap_applied(struct state *s, const Orlop__Swap *w) {
     auto_data_list struct data_list list = {0};
     int r = 0;
     if (w->back) data_records_remove(s, diverged_in_swap, w);
+    if (w->back) data_records_remove(s, is_loss_of_move_target, w);
     if (w->back || (w->kind != ORLOP__SWAP__KIND__ROLLBACK && !w->failover)) return 0;
     for (size_t i = 0; !r && !data_deployed_app(s, w->app) && i < w->n_fills; i++)
         r = record_restored(s, w, w->fills[i]);

@@ -2,7 +2,7 @@
 /* The stored part of the inventory (data_inventory.h): entries that no task or volume location implies. Event loop only.
  *
  *   state.data_records    the volumes and host paths of removed apps, and each node's volumes of global services
- *   state.data_diverged   volumes and host paths that a restore has replaced while their node was down, and losses (data_is_loss)
+ *   state.data_diverged   copies of volumes and host paths whose service has continued with another one, and losses (data_is_loss)
  *
  * Rows are DataEntry messages, by data_key(). A full table takes no more; tenants can fill half of it. */
 #ifndef ORLOP_SCHEDULER_STATE_DATA_DATA_RECORDS_H
@@ -16,12 +16,16 @@
 bool data_records_has_volume(const struct state *s, const char *volume, const char *node);
 const Orlop__DataEntry *data_records_diverged_volume(const struct state *s, const char *volume,
                                                      const char *node); /* or NULL */
+/* Whether files of VOLUME on N would be a copy that the inventory lacks: its current one is on another node. */
+bool data_records_is_unrecorded_copy(const struct node *n, const char *volume);
 /* The node on which the removed APP has a host path at or below PATH, or NULL. */
 const struct node *data_records_bind_node(const struct state *s, const char *app, const char *path);
 /* -EBUSY if the planned swap W would overwrite a diverged volume or host path. */
 must_use int data_records_check_swap(const struct state *s, const Orlop__Swap *w, struct err *why);
 /* A loss that the user has neither restored nor given up, or NULL. */
 const Orlop__DataEntry *data_records_find_loss(const struct state *s);
+/* -ENODATA, with a remedy, if T would start without a host path, anonymous volumes or a disk that was lost. */
+must_use int data_records_check_no_awaited_loss(const struct task *t, struct err *why);
 /* The part of VOLUME that the clone APP mounts, or did until it was removed; "": all of it. */
 const char *data_records_cloned_subpath(const struct state *s, const char *app, const char *volume);
 
@@ -29,6 +33,8 @@ const char *data_records_cloned_subpath(const struct state *s, const char *app, 
 
 must_use int data_records_put(struct state *s, const Orlop__DataEntry *e);
 must_use int data_records_add_global(struct state *s, const char *volume, const struct node *n);
+/* N has reported files of VOLUME. If the inventory lacks that copy, it is recorded as diverged. */
+must_use int data_records_add_found_copy(struct state *s, const char *volume, const struct node *n);
 /* Call before A loses its tasks. VOLUMES: the user gives up its data. */
 must_use int data_records_app_removing(struct state *s, const struct app *a, bool volumes);
 must_use int data_records_on_swap_applied(struct state *s, const Orlop__Swap *w);
@@ -39,6 +45,8 @@ void data_records_swap_done(struct state *s, const Orlop__Swap *w);
 /* A node has returned with an empty state directory. BEFORE lists what it had, with project files and losses. */
 must_use int data_records_on_node_disk_lost(struct state *s, const struct data_list *before);
 
+/* Call before N loses its tasks. */
+must_use int data_records_on_node_removed(struct state *s, const struct node *n);
 /* Removes the rows of both tables for which MATCHES is true, and project files that no data needs any more. */
 void data_records_remove(struct state *s,
                          bool (*matches)(const Orlop__DataEntry *e, const void *ctx),

@@ -189,11 +189,24 @@ void locality_forget_everywhere(struct state *s, const char *volume) {
         locality_forget(s, locality_copy_key(volume, node, key));
 }
 
-void locality_forget_node(struct state *s, const char *node) {
+bool locality_awaits_losses(const struct state *s) {
+    return s->rules >= RULES_AWAITED_LOSSES;
+}
+
+void locality_node_removed(struct state *s, const struct node *n) {
+    if (locality_awaits_losses(s)) {
+        locality_mark_node_volumes_lost(s, n);
+        return;
+    }
     const char *volume;
     void *home;
     for (size_t i = 0; map_next(&s->homes, &i, &volume, &home);)
-        if (str_eq(((const struct home *) home)->node, node)) locality_forget(s, volume);
+        if (str_eq(((const struct home *) home)->node, n->name)) locality_forget(s, volume);
+}
+
+void locality_node_added(struct node *n) {
+    map_each (const struct home, h, &n->state->homes)
+        n->has_lost |= h->lost && str_eq(h->node, n->name);
 }
 
 const char *locality_find_used_volume_on(const struct state *s, const struct node *n) {
@@ -310,11 +323,12 @@ int locality_record_task(struct state *s, const struct task *t) {
 
 void locality_set_lost(struct state *s, const char *volume, bool lost) {
     struct home *h = map_get(&s->homes, volume);
-    struct node *n = h ? state_node(s, h->node) : NULL;
-    if (!n) return;
+    if (!h) return;
     h->lost = lost;
     h->missing = false;
-    n->has_lost |= lost;
+
+    struct node *n = state_node(s, h->node);
+    if (n) n->has_lost |= lost;
 }
 
 void locality_set_missing(struct state *s, const char *volume, bool missing) {
@@ -372,6 +386,11 @@ int locality_check_volume_not_lost(const struct state *s, const char *volume, st
     if (!locality_is_lost(s, volume)) return 0;
     const char *node = locality_node(s, volume);
     if (locality_is_missing(s, volume)) return fail_missing(s, volume, node, why);
+    if (!state_node(s, node))
+        return err_say(why, -ENODATA,
+                       "volume %s was on node %s, which was removed: restore it with `orlop "
+                       "restore --from SOURCE`, or start empty after `orlop volume rm %s`",
+                       tenant_bare(volume), node, tenant_bare(volume));
     return err_say(why, -ENODATA,
                    "volume %s was on the former disk of node %s: restore it with `orlop restore "
                    "--from SOURCE`, "
@@ -419,7 +438,7 @@ int locality_check_volumes(const struct task *t, struct err *why) {
         if (volume) r = check_lost(s, t, volume, why);
         if (volume && !r) r = check_volume_not_swap_locked(s, t, volume, why);
     }
-    return r;
+    return r ? r : data_records_check_no_awaited_loss(t, why);
 }
 
 /* Refuses to create another copy of a tenant's volume on N. Older releases made such copies, so one

@@ -7,7 +7,7 @@
  * locality_copy_key() keys for its quota.
  * If a node returns with a different store, its volumes are lost and block their containers, until the node reports
  * them (session/volumes.h), a rollback fills them, or `volume rm` removes them. The same holds for a volume that its
- * node reports as missing.
+ * node reports as missing, and for those of a removed node, whose name the record keeps.
  * Beyond STATE_HOMES_MAX volumes (an eighth of that per tenant), the oldest records are evicted. */
 #ifndef ORLOP_SCHEDULER_STATE_DATA_LOCALITY_H
 #define ORLOP_SCHEDULER_STATE_DATA_LOCALITY_H
@@ -82,7 +82,12 @@ static inline bool locality_is_bind_key(const char *key) {
 }
 void locality_forget(struct state *s, const char *volume); /* or one copy, by its key */
 void locality_forget_everywhere(struct state *s, const char *volume);
-void locality_forget_node(struct state *s, const char *node);
+/* Whether a service waits for data that was lost with a node. Before state version 11, it started empty. */
+bool locality_awaits_losses(const struct state *s);
+/* Call before N is removed. */
+void locality_node_removed(struct state *s, const struct node *n);
+/* N is new, but may have the name of a removed node, and its volumes. */
+void locality_node_added(struct node *n);
 /* Marks the volumes on N as lost. */
 void locality_mark_node_volumes_lost(struct state *s, const struct node *n);
 void locality_set_lost(struct state *s, const char *volume, bool lost);

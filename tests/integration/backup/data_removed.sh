@@ -125,16 +125,22 @@ case_scale_down_of_a_sidecar() {
     restore_snapshot
     expect "the word" precious "$(get /data/word --index 2)"
 }
-case_old_snapshots_expire() {
+case_snapshots_stay_until_they_are_pruned() {
     app=loop
     for round in 1 2 3 4 5 6; do
         up
         put /data/word $round
         expect_code 0 o down
     done
-    expect "snapshots" 5 "$(snapshots | wc -l)"
+    expect "snapshots" 6 "$(snapshots | wc -l)"
     restore_snapshot
     expect "the newest" 6 "$(get /data/word)"
+
+    expect_code 0 o snapshot create --name loop-by-hand
+    expect_output 0 '^loop-removed-' o snapshot prune --force
+    expect_empty "snapshots" snapshots
+    expect_output 0 '^loop-by-hand$' o snapshot ls -q
+    expect_output 0 '^[a-z-]*-removed-' o snapshot ls -q # of the other apps
 }
 case_image_can_be_removed() {
     app=built

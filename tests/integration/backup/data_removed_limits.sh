@@ -23,31 +23,23 @@ as_tenant() {
     export ORLOP_TENANT=$1
 }
 admin() { ORLOP_TENANT='' orlop "$@"; }
-# interrupt TEXT ARGUMENT...: on a terminal, the command prints TEXT and waits, and Ctrl-C ends it
-interrupt() {
-    expect_code 130 "$ORLOP_BUILD/tests/lib/ptyrun" 24 200 env --default-signal=INT "$ORLOP_BUILD/cli/orlop" "${@:2}" <<<"expect $1"$'\nexpect Ctrl-C\nsend \\x03\neof'
-}
+
 # answer CODE REPLY TEXT ARGUMENT...: on a terminal, the command prints TEXT, asks, and exits with CODE after the REPLY
 answer() {
     expect_code "$1" "$ORLOP_BUILD/tests/lib/ptyrun" 24 200 "$ORLOP_BUILD/cli/orlop" "${@:4}" <<<"expect $3"$'\nexpect y/N\n'"send $2\\r"$'\neof'
 }
 
-case_owner_keeps_the_newest_32() {
-    local pids=() pid
-    as_tenant many
-    for i in {1..33}; do up "app$i" & pids+=($!); done
-    for pid in "${pids[@]}"; do wait "$pid" || fail "an app did not start"; done
-    for i in {1..33}; do expect_code 0 orlop -p "app$i" down; done
-    expect "snapshots" "$(echo app{2..33})" "$(snapshots)"
-    expect_code 0 admin tenant rm many --allow data-loss:many
-}
-case_older_ones_make_room_in_the_quota() {
+case_full_quota_deletes_no_older_one() {
     as_tenant small
     up first
     up second
     expect_code 0 admin tenant update small --disk 1m
     expect_code 0 orlop -p first down
     expect "snapshots" first "$(snapshots)"
+    expect_output 1 'cannot save the data of second-db-1 .*quota' orlop -p second down
+    expect "snapshots" first "$(snapshots)"
+    expect_output 0 '^first-removed-' orlop snapshot prune --force
+    has_snapshot second
     expect_code 0 orlop -p second down
     expect "snapshots" second "$(snapshots)"
     expect_code 0 admin tenant rm small --allow data-loss:small
@@ -155,13 +147,15 @@ case_state_restore_names_them() {
     expect_code 0 orlop backup state state.backup
     up later
     expect_code 0 orlop -p later down
-    interrupt 'snapshot later-removed-' restore state.backup
+    for option in --dry-run ''; do
+        expect_output 1 'no record of snapshot later-removed-.*--force' orlop restore state.backup $option
+    done
     has_snapshot later
-    expect_output 0 'warning: this deletes .* snapshot later-removed-.*, unless the backup lists it' orlop restore state.backup
+    expect_output 0 'warning: this gives up snapshot later-removed-' orlop restore state.backup --force
     up running
     eventually anonymous orlop data ls running
     for option in --dry-run ''; do
-        expect_output 0 'warning: this deletes the anonymous volumes of running-db-1' orlop restore state.backup --force $option
+        expect_output 0 'warning: this gives up anonymous volumes of running-db-1' orlop restore state.backup --force $option
     done
 }
 run_cases "$@"

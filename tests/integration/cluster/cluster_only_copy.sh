@@ -56,6 +56,9 @@ wait_until 60 running db 2 || fail "not 2 of 3: $(o why db)"
 expect_code 0 o node rm --force "$node"
 expect_match "the result" "removed node $node" "$out"
 expect_match "rm --force" "volume $volume" "$out"
+eventually "volume $volume was on node $node, which was removed" o why db
+running db 2 || fail "a replica has started empty: $(o -p db ps)"
+expect_code 0 o volume rm "$volume"
 wait_until 60 running db 3 || fail "not 3 of 3: $(o why db)"
 
 echo "a snapshot is usable without one container's files"

@@ -122,6 +122,13 @@ case_restore_and_clone_on_that_disk() {
     eventually '^0$' eval "find $volumes/.swaps -mindepth 1 | wc -l"
 }
 
+case_outdated_files_after_a_restore() {
+    while_off mount --move "$volumes" disk
+    expect_missing
+    while_off mount --move disk "$volumes"
+    expect_word precious
+}
+
 case_that_disk_fills_up() {
     expect_code 0 mount -o remount,size=100m "$volumes"
     eventually '^volume.disk_low$' problems

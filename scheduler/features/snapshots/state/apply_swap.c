@@ -100,9 +100,10 @@ static int abort_swap(struct state *s, Orlop__Swap next, const char *why) {
  * empty replacement. */
 static int restore_unavailable_volume_node(struct state *s, const Orlop__SwapFill *f) {
     locality_forget(s, f->place->volume);
-    if (!state_node(s, f->awaited)) return 0;
+    const bool is_removed = !state_node(s, f->awaited);
+    if (is_removed && !locality_awaits_losses(s)) return 0;
     int r = locality_record_volume_node(s, f->place->volume, f->awaited, f->limit_bytes);
-    if (!r) locality_set_lost(s, f->place->volume, f->was_lost);
+    if (!r) locality_set_lost(s, f->place->volume, f->was_lost || is_removed);
     return r;
 }
 
@@ -124,7 +125,11 @@ static int update_volume_node(struct state *s, const Orlop__Swap *w, const char 
     if (!w->back && n) locality_set_lost(s, volume, false);
     if (n > 1 || (at ? home && str_eq(home, at->node) : !is_touched)) return 0;
     locality_forget(s, volume);
-    return at ? locality_record_volume_node(s, volume, at->node, at->limit_bytes) : 0;
+    if (!at) return 0;
+
+    const int r = locality_record_volume_node(s, volume, at->node, at->limit_bytes);
+    if (!state_node(s, at->node) && locality_awaits_losses(s)) locality_set_lost(s, volume, true);
+    return r;
 }
 
 /* A tenant's quota counts the copy on each node, even if no container ever runs there. */

@@ -129,13 +129,27 @@ static void list_started_services(const struct state *s, const Orlop__SwapBeginR
     }
 }
 
+static void list_undone_moves(const struct state *s, const char *node, struct consequences *list) {
+    const Orlop__Swap *w;
+    for (size_t i = 0; (w = snaps_next_swap(s, &i));) {
+        const char *target = swaps_unproven_target(w);
+        if (target && str_eq(target, node))
+            consequence_add(list, CONSEQUENCE_DATA_LOSS, node, NULL,
+                            "app %s returns to the files from before its move to %s, and loses any "
+                            "writes since",
+                            w->app, node);
+    }
+}
+
 static void list_snapshot_consequences(const struct state *s, Orlop__Entry__WhatCase what,
                                        const void *request, struct consequences *list) {
     if (what == ORLOP__ENTRY__WHAT_TENANT_REMOVE)
         list_deleted_snapshots(s, ((const Orlop__TenantRemoveRequest *) request)->name, NULL, list);
-    if (what == ORLOP__ENTRY__WHAT_NODE_REMOVE)
-        list_deleted_snapshots(
-            s, NULL, state_node(s, ((const Orlop__NodeRemoveRequest *) request)->node), list);
+    if (what == ORLOP__ENTRY__WHAT_NODE_REMOVE) {
+        const char *node = ((const Orlop__NodeRemoveRequest *) request)->node;
+        list_deleted_snapshots(s, NULL, state_node(s, node), list);
+        list_undone_moves(s, node, list);
+    }
 
     const Orlop__SwapBeginRequest *r = what == ORLOP__ENTRY__WHAT_SWAP_BEGIN ? request : NULL;
     if (r && r->swap) list_started_services(s, r, list);
@@ -167,9 +181,9 @@ static void describe_saved_data(const struct state *s, const struct app *a, stru
     for (size_t i = 0; (m = snaps_next_of_app(s, a->name, &i));)
         if (snap_is_automatic(m) && m->moment_unix_ms >= a->updated_ms)
             buf_printf(kept,
-                       "%sthe containers' data is kept as snapshot %s (the app's newest %d are "
-                       "kept; their images may be pruned)",
-                       kept->len ? "; " : "", m->name, REMOVED_PER_APP);
+                       "%sthe containers' data is kept as snapshot %s until `orlop snapshot prune` "
+                       "(its images may be pruned sooner)",
+                       kept->len ? "; " : "", m->name);
 }
 
 /* `down --rmi` and a full disk must be able to remove the images of removed containers. */
@@ -202,7 +216,7 @@ static int list_snapshot_if_only_on(const struct node *n, const Orlop__Snap *m, 
     char name[TENANT_FULL_MAX], item[ONLY_COPY_ITEM_MAX];
     bool any = false, volumes = false;
     if (m->n_copies || snap_is_automatic(m))
-        return 0; /* an external store has it, or it expires anyway */
+        return 0; /* an external store has it, or list_deleted_snapshots() names it */
     for (size_t i = 0; i < m->n_parts; i++) {
         if (!is_only_on(n, m->parts[i])) continue;
         any = true;
@@ -230,7 +244,7 @@ static int list_snapshots_not_in_backup(const struct state *s, const struct stat
     int r = 0;
     for (size_t i = 0; !r && (m = snaps_next(s, &i));) {
         const Orlop__Snap *kept = snaps_find(backup, tenant_beside(m->app, m->name, name));
-        if (m->n_copies || snap_is_automatic(m) || (kept && kept->id == m->id)) continue;
+        if (m->n_copies || (kept && kept->id == m->id)) continue;
         snprintf(item, sizeof item, "snapshot %s", name);
         r = strv_add(list, item);
     }

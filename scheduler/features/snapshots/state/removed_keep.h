@@ -1,13 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Decides what goes into the snapshot of removed containers' data (state/data/data_unsaved.h), and which older ones expire.
- * No I/O. */
+/* Decides what goes into the snapshot of removed containers' data (state/data/data_unsaved.h). No I/O. */
 #ifndef ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_STATE_REMOVED_KEEP_H
 #define ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_STATE_REMOVED_KEEP_H
 
 #include "selection.h"
-
-/* Without limits, a loop of `up` and `down` would fill the disk. */
-enum { REMOVED_PER_APP = 5, REMOVED_PER_OWNER = 32 };
 
 /* T is unsaved, and its node can be asked for the files. */
 static inline bool removed_can_save(const struct task *t) {
@@ -20,8 +16,5 @@ bool removed_more_tasks_are_ending(const struct app *a);
  * snapshot's name and time. Neither borrows from the state. Call selection_fini even after -ENOMEM. */
 must_use int removed_select_snapshot_data(const struct task *first, struct choice *c,
                                           Orlop__EntrySnapAdd *ret);
-/* Sets the `expired_ids` of E. AT_LEAST: how many of the owner's older ones must make room. */
-void removed_choose_expired_snapshots(const struct state *s, struct arena *a,
-                                      Orlop__EntrySnapAdd *e, size_t at_least);
 
 #endif

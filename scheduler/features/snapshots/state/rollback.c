@@ -130,7 +130,7 @@ int rollback__plan_volume_restore(struct rollback *b, const Orlop__SnapPart *p, 
     if (!f) return -ENOMEM;
     f->was_here = home && home->up;
     f->was_lost = !volume_has_per_node_copies(b, p) && locality_is_lost(b->s, name);
-    if (home && (!home->up || f->was_lost)) f->awaited = home->name;
+    if (f->was_lost || (home && !home->up)) f->awaited = at;
     for (size_t i = 0; i < b->spec->app->n_volumes; i++)
         if (volname_expands_to(b->spec, b->spec->app->volumes[i], name))
             f->limit_bytes = b->spec->app->volumes[i]->size_bytes;
@@ -479,7 +479,7 @@ static int plan_full_restore(struct rollback *b, struct err *why) {
 static int check_mounted_volumes_stay(const struct rollback *b, struct err *why) {
     for (size_t i = 0; b->app && i < b->swap->n_fills; i++) {
         const Orlop__SwapFill *f = b->swap->fills[i];
-        const bool relocates = *f->awaited && !str_eq(f->awaited, f->node);
+        const bool relocates = state_node(b->s, f->awaited) && !str_eq(f->awaited, f->node);
         for (size_t k = 0; relocates && k < b->app->spec->app->n_services; k++) {
             const struct spec_service *def = &b->app->spec->services[k];
             if (subset_service_uses_place(b->app->spec, def, f->place))

@@ -14,6 +14,7 @@
 #include "scheduler/state/apps/names.h"
 #include "scheduler/state/data/data_inventory.h"
 #include "scheduler/state/data/data_mounts.h"
+#include "scheduler/state/data/data_records.h"
 #include "scheduler/state/data/volname.h"
 #include "scheduler/state/release/release.h"
 #include "scheduler/state/rules.h"
@@ -242,6 +243,12 @@ static int check_part_count(const struct choice *c, struct err *why) {
                    SNAPS_PARTS_MAX, c->flags & SELECT_MEMORY ? "three" : "two");
 }
 
+/* The node of such a replica's last container no longer has that container's files. */
+static bool replica_awaits_lost_data(const struct service *svc, uint32_t slot, struct err *why) {
+    const struct task *t = state_newest(svc, slot);
+    return t && !t->node && data_records_check_no_awaited_loss(t, why) < 0;
+}
+
 /* A job has no replicas, but uses the volumes of slot 1. A global service has a slot for every
  * node, but data only where it has a container. */
 static int add_service(struct choice *c, const struct service *svc, const struct spec_service *def,
@@ -256,7 +263,10 @@ static int add_service(struct choice *c, const struct service *svc, const struct
         if ((!t && slot > 1 && spec_is_global(def)) || !is_replica_selected(c, svc->name, slot))
             continue;
         r = add_mounts(c, svc, def, slot, why);
-        if (!r && t)
+        struct err lost = {0};
+        if (!r && replica_awaits_lost_data(svc, slot, &lost))
+            r = fail_or_skip_unavailable(c, &lost, why);
+        else if (!r && t)
             r = add_container_files(c, selection_tasks_with_replica_data(t, def), def, why);
         if (!r) r = check_part_count(c, why);
     }

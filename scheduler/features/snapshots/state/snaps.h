@@ -67,7 +67,7 @@ static inline bool snaps_is_volume_data(const Orlop__SnapPlace *p) {
            p->kind == ORLOP__SNAP_PLACE__KIND__ANONYMOUS;
 }
 
-/* Orlop has taken M unasked, and deletes it again (removed_keep.h). */
+/* Orlop has taken M of removed containers (removed_keep.h). `snapshot prune` deletes it. */
 static inline bool snap_is_automatic(const Orlop__Snap *m) {
     return m->of_removal && !m->imported;
 }

@@ -28,6 +28,21 @@ void *swaps_lookup_mounted_volume(const struct spec *p, const Orlop__Service *de
     return found;
 }
 
+const char *swaps_unproven_target(const Orlop__Swap *w) {
+    if (w->kind != ORLOP__SWAP__KIND__MOVE || w->phase != ORLOP__SWAP__PHASE__STARTING || w->back)
+        return NULL;
+    for (size_t i = 0; i < w->n_fills; i++)
+        if (!w->fills[i]->was_here) return w->fills[i]->node;
+    return NULL;
+}
+
+const char *swaps_node_with_previous_copy(const Orlop__Swap *w, const char *volume) {
+    for (size_t i = 0; swaps_unproven_target(w) && i < w->n_fills; i++)
+        if (w->fills[i]->was_here && str_eq(w->fills[i]->place->volume, volume))
+            return w->fills[i]->node;
+    return NULL;
+}
+
 /* Every other rollback applies a revision, or names the services of its --path. */
 bool swaps_is_irreversible(const struct state *s, const Orlop__Swap *w) {
     return s->rules >= RULES_RESTORE_MISSING && w->kind == ORLOP__SWAP__KIND__ROLLBACK &&

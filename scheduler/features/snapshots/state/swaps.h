@@ -25,6 +25,10 @@ bool swaps_starts_service(const Orlop__Swap *w, const char *service);
 static inline bool swaps_relocates(const Orlop__Swap *w) {
     return w->kind == ORLOP__SWAP__KIND__MOVE || w->failover;
 }
+/* The node that still has the files of VOLUME from before the move W, or NULL. */
+const char *swaps_node_with_previous_copy(const Orlop__Swap *w, const char *volume);
+/* The node to which W has moved data that an undo can still get from the source, or NULL. */
+const char *swaps_unproven_target(const Orlop__Swap *w);
 /* W has put the data of a cluster restore or a standby in place. An undo would leave the app without any. */
 bool swaps_is_irreversible(const struct state *s, const Orlop__Swap *w);
 

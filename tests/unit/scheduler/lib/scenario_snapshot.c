@@ -77,7 +77,6 @@ static void save_task(struct scenario *sc, const struct task *t) {
     c.snap.name = name;
     c.snap.id = sc->s.applied_idx;
     c.snap.moment_unix_ms = sc->now_ms;
-    removed_choose_expired_snapshots(&sc->s, &c.arena, &e, 0);
     if (!c.snap.n_parts) e.snap = NULL;
     scenario__apply_one(sc, ORLOP__ENTRY__WHAT_SNAP_ADD, &e);
     selection_fini(&c);
