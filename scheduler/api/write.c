@@ -9,6 +9,7 @@
 #include "proto/codec/sanitize.h"
 #include "proto/model/write_outcome.h"
 #include "scheduler/core/cpu_budget.h"
+#include "scheduler/core/urgency.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/raft/store.h"
 #include "scheduler/state/apply/apply.h"
@@ -20,6 +21,7 @@ struct write_call {
     uint8_t client[16];
     uint64_t number;
     bool proposed;
+    bool is_urgent; /* it may use the reserve of a full disk */
     write_amend amend;
     char whose[TENANT_FULL_MAX]; /* "<tenant>@" */
     char app[TENANT_FULL_MAX];   /* the app of an APP_APPLY, otherwise "" */
@@ -89,8 +91,10 @@ static void write_applied(void *ctx, int status, uint64_t) {
         send_stored_response(w);
     else if (w->stream && status == -ENOSPC)
         bus_fail(w->stream, status,
-                 "the disk with the scheduler's log is full; nothing was changed. Stops and "
-                 "removals still work; `orlop system df` shows what uses the space");
+                 "the disk with the scheduler's log is full; nothing was changed. %s; "
+                 "`orlop system df` shows what uses the space",
+                 w->is_urgent ? "Its reserve has no room for this change"
+                              : "Stops, removals, rollbacks and failovers still work");
     else if (w->stream) /* aborted, or admitted for another index; a retry is idempotent */
         bus_fail(w->stream, -EAGAIN, WRITE_OUTCOME_TEXT);
     cpu_budget_end(w->sched, &work, CPU_BUDGET_REQUESTS);
@@ -113,6 +117,7 @@ static void propose_write(struct write_call *w, Orlop__Entry *e) {
                        r == -EIO ? "create the encryption key in its state directory"
                                  : "accept changes now");
     w->proposed = r == 0;
+    w->is_urgent = w->proposed && urgency_of(&s->state, &e, 1) != URGENCY_NONE;
     if (r < 0) reject_write(w, r, why.text);
 }
 

@@ -40,14 +40,6 @@ int sched__encrypt_log_data(struct sched *s, uint8_t **data, size_t *len) {
     return r == 0 || r == -ENOMEM ? r : -EIO;
 }
 
-/* Release 0.1.0 had no key, and a full disk can prevent its creation after the upgrade. The scheduler must still start
- * and remove apps. Of the entries that a full disk admits, only that of `run` can contain secrets. */
-static bool may_stay_unencrypted(const struct state *s, Orlop__Entry *const *entries, size_t n) {
-    for (size_t i = 0; i < n; i++)
-        if (entries[i]->what_case == ORLOP__ENTRY__WHAT_APP_RUN) return false;
-    return urgency_of(s, entries, n) != URGENCY_NONE;
-}
-
 int sched_propose(struct sched *s, Orlop__Entry *const *entries, size_t n, sched_cb cb, void *ctx) {
     Orlop__EntryBatch b = ORLOP__ENTRY_BATCH__INIT;
     /* A batch that follows an EntryClockSet must not bring the old time back. */
@@ -59,7 +51,7 @@ int sched_propose(struct sched *s, Orlop__Entry *const *entries, size_t n, sched
     if (!data) return -ENOMEM;
     (void) sanitize_strings(b.base.descriptor, data, len);
     int r = sched__encrypt_log_data(s, &data, &len);
-    if (r == -EIO && may_stay_unencrypted(&s->state, entries, n)) r = 0;
+    if (r == -EIO && urgency_allows_plain_text(&s->state, entries, n)) r = 0;
     if (r < 0) return r;
     enum urgency u = urgency_of(&s->state, entries, n);
     bool vital =

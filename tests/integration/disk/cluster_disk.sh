@@ -62,7 +62,7 @@ wait_until 60 handed_over || fail "the full leader keeps leading"
 # New work would use up the reserve of the followers, without which the leader commits nothing.
 # shellcheck disable=SC2046 # two words
 fill $(followers)
-eventually "log is full" -p c start
+eventually "log is full" -p c up -d
 fill 1 2 3
 remove c
 eventually '^spare' image ls # it exists only in this cluster

@@ -54,6 +54,8 @@ target_sources(orlop_scheduler_testlib PRIVATE lib/scenario_log.c lib/scenario_o
 set_source_files_properties(plan/test_scaling.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
 orlop_unit_test(test_identities SOURCES cluster/test_identities.c LIBS orlop_scheduler_testlib orlop_identity)
 orlop_unit_test(test_methods SOURCES core/test_methods.c LIBS orlop_scheduler)
+orlop_unit_test(test_urgency SOURCES core/test_urgency.c LIBS orlop_scheduler_testlib)
+set_source_files_properties(core/test_urgency.c PROPERTIES COMPILE_OPTIONS -Wno-write-strings)
 orlop_unit_test(test_node_paths SOURCES session/test_node_paths.c LIBS orlop_scheduler_testlib)
 orlop_unit_test(test_incidents SOURCES problems/test_incidents.c LIBS orlop_scheduler_testlib)
 orlop_unit_test(test_problems SOURCES problems/test_problems.c LIBS orlop_scheduler_testlib)
