@@ -415,7 +415,23 @@ static void leading(void *ctx, bool now, uint64_t term) {
     propose_start(s);
 }
 
-const struct store_ops sched_store_ops = {apply, snapshot, restore, leading};
+/* `node demote` proposes its entry alone, so larger batches need not be decrypted and decoded twice. */
+static bool removes_member(void *ctx, uint64_t id, const uint8_t *data, size_t len) {
+    enum { REMOVAL_BYTES_MAX = 256 };
+    auto_free uint8_t *own = NULL;
+    struct err err = {0};
+    if (len > REMOVAL_BYTES_MAX || opened(ctx, &data, &len, &own, &err) < 0) return false;
+
+    SCOPED_ARENA(a, APPLY_BUDGET_BYTES);
+    const Orlop__EntryBatch *b = arena_unpack(&a, &orlop__entry_batch__descriptor, data, len);
+    if (!b && a.exhausted) sched_die("out of memory reading an entry");
+    if (!b || b->n_entries != 1 || b->entries[0]->what_case != ORLOP__ENTRY__WHAT_MEMBER)
+        return false;
+    const Orlop__EntryMember *e = b->entries[0]->member;
+    return e->remove && e->member && e->member->id == id;
+}
+
+const struct store_ops sched_store_ops = {apply, snapshot, restore, leading, removes_member};
 
 static int start_features(struct sched *s) {
     feature_each (f, data_size) {

@@ -17,6 +17,7 @@
 #include "proto/identity/state_reset.h"
 #include "scheduler/api/api.h"
 #include "scheduler/cluster/cluster.h"
+#include "scheduler/cluster/recover.h"
 #include "scheduler/cluster/worker_stub.h"
 #include "scheduler/core/group.h"
 #include "scheduler/listeners/docker_port.h"
@@ -67,7 +68,7 @@ static int open_log(struct program *p, struct err *err) {
     int r = fd_mkdirs(AT_FDCWD, path, 0700);
     if (r < 0) return err_set(err, r, "cannot create %s", path);
     r = store_open(&p->loop, path, &sched_store_ops, &p->sched, &p->sched.store, err);
-    if (r == 0) store_require_learner_response(p->sched.store, cluster_has_standby);
+    if (r == 0) store_require_learner_response(p->sched.store, recover_peer_could_fail_over);
     return r;
 }
 

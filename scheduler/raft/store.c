@@ -27,6 +27,7 @@ static int append(struct raft_io *io, struct raft_io_append *req, const struct r
     struct store *s = container_of(io, struct store, io);
     if (conf_record_entries(&s->confs, s->disk.next, entries, n) < 0)
         store__fail("cannot record the Raft configuration");
+    store__record_removal(s, s->disk.next, entries, n);
     return raftio_append(&s->disk, req, entries, n, cb);
 }
 
@@ -186,6 +187,7 @@ static int load(struct raft_io *io, raft_term *term, raft_id *vote, struct raft_
     if (r == 0 && *n > old)
         r = conf_record_entries(&s->confs, *start + old, *entries + old, *n - old);
     if (r < 0) store__fail("cannot record the Raft configuration");
+    if (*n > old) store__record_removal(s, *start + old, *entries + old, *n - old);
     if (leads_learners(s)) (void) store__set_term(io, s->term.now.term + 1);
     *term = s->term.now.term;
     *vote = s->term.now.vote;

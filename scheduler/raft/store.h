@@ -38,6 +38,9 @@ struct store_ops {
     /* This member leads from now on (TERM), or no longer (LEADING false). With other voters it commits nothing
      * before it has proposed an entry, and must not change the members before that one is applied. */
     void (*leading)(void *ctx, bool leading, uint64_t term);
+    /* Optional. Whether the proposal DATA asks for the removal of member ID. Called when an entry is loaded or
+     * appended, so it may never be committed. */
+    bool (*removes_member)(void *ctx, uint64_t id, const uint8_t *data, size_t len);
 };
 
 /* STATUS 0: applied at IDX (apply ran just before). -ENOSPC, -EAGAIN: certainly not in the log.
@@ -106,6 +109,7 @@ struct store_view {
     bool awaits_learner; /* see store_require_learner_response */
     bool has_advanced;   /* since the start, a leader has said that further entries are committed */
     bool replay_pending; /* none has, and the log has entries that are not applied yet */
+    uint64_t removal_idx; /* of the last entry in the log that removes this member, or 0 */
     size_t n;
     struct store_member members[STORE_MEMBERS_MAX]; /* as the log has them */
 };

@@ -10,14 +10,18 @@
 #include "scheduler/raft/legacy/convert.h"
 #include "store_internal.h"
 
+static void release_reserve(struct store *s) {
+    datadir_release(s->dirfd);
+    s->reserved = false;
+}
+
 /* A member that cannot store its term or vote must stop, so on a full disk this uses the space
  * reserved for startup. */
 static int save_term(struct store *s, const struct term *t) {
     struct err err = {0};
     int r = term_save(&s->term, t, &err);
     if (r == -ENOSPC) {
-        datadir_release(s->dirfd);
-        s->reserved = false;
+        release_reserve(s);
         r = term_save(&s->term, t, &err);
     }
     if (r < 0) store__fail(err.text);
@@ -124,6 +128,11 @@ int store__open_files(struct store *s, const char *dir, bool fresh, struct err *
 }
 
 int store_request_quorum_recovery(struct store *s, struct err *err) {
+    int r = datadir_set_recover(s->dirfd, true, err);
+    if (r != -ENOSPC) return r;
+
+    release_reserve(s);
+    *err = (struct err){0};
     return datadir_set_recover(s->dirfd, true, err);
 }
 

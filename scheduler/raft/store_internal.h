@@ -73,6 +73,7 @@ struct store {
     bool reserved;              /* disk space is reserved for restarts and votes */
     uint64_t start_idx;         /* the log's end when it was opened */
     uint64_t start_applied_idx; /* the last entry that was applied by then */
+    uint64_t removal_idx;       /* as in struct store_view */
     unsigned open_handles;
     void (*done)(void *ctx);
     void *done_ctx;
@@ -116,6 +117,9 @@ void store__record_log_not_empty(struct store *s);
 void store__init_proposals(struct store *s);
 void store__next_batch(struct store *s); /* once per loop iteration */
 void store__abort_proposals(struct store *s, struct list *which);
+/* ENTRIES replace the log from index FIRST on. */
+void store__record_removal(struct store *s, uint64_t first, const struct raft_entry *entries,
+                           size_t n);
 void store__wake(struct store *s); /* store__run_deferred_work comes soon */
 
 /* store_members.c */

@@ -330,6 +330,7 @@ void store_get_membership_status(struct store *s, struct store_view *ret) {
                                .awaits_learner = awaits_learner(s),
                                .has_advanced = has_advanced,
                                .replay_pending = !has_advanced && applied < s->start_idx,
+                               .removal_idx = s->removal_idx,
                                .term = s->raft.current_term,
                                .leading = s->leading,
                                .changing = s->change_cb != NULL};

@@ -51,6 +51,17 @@ static const uint8_t *entry_data(const struct raft_buffer *buf, size_t *ret_len)
     return (const uint8_t *) buf->base + (buf->len >= WORD ? WORD : 0);
 }
 
+void store__record_removal(struct store *s, uint64_t first, const struct raft_entry *entries,
+                           size_t n) {
+    if (s->removal_idx >= first) s->removal_idx = 0;
+    for (size_t i = 0; s->ops->removes_member && i < n; i++) {
+        if (entries[i].type != RAFT_COMMAND) continue;
+        size_t len;
+        const uint8_t *data = entry_data(&entries[i].buf, &len);
+        if (s->ops->removes_member(s->ctx, s->id, data, len)) s->removal_idx = first + i;
+    }
+}
+
 /* After a loss of leadership, the entry at IDX may be the new leader's instead of the proposed one.
  * 0.22 applies the new leader's entries before it fails the pending requests. */
 static bool is_in_flight(const struct store *s, uint64_t idx) {

@@ -220,7 +220,7 @@ static void commit_next(struct writer *w) {
 }
 
 static void run_commit(const char *dir, uint32_t n) {
-    static const struct store_ops ops = {apply, snapshot, restore, leading};
+    static const struct store_ops ops = {apply, snapshot, restore, leading, NULL};
     static struct writer writers[N_MAX];
     uv_loop_init(&loop);
     ensure(store_open(&loop, dir, &ops, NULL, &store, NULL) == 0);

@@ -64,7 +64,7 @@ static void leading(void *, bool is, uint64_t) {
                0);
 }
 
-static const struct store_ops store_ops = {apply, snapshot, restore, leading};
+static const struct store_ops store_ops = {apply, snapshot, restore, leading, NULL};
 
 /* --- the others ------------------------------------------------------------------------------ */
 

@@ -8,6 +8,7 @@
 #include "scheduler/cluster/cluster.h"
 #include "scheduler/cluster/join.h"
 #include "scheduler/cluster/members.h"
+#include "scheduler/cluster/recover.h"
 #include "scheduler/cluster/rekey.h"
 #include "scheduler/cluster/renew.h"
 
@@ -79,6 +80,10 @@ void renew_record_key(struct sched *, const struct bus_peer *) {
 
 void renew_handle_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     cluster_list_schedulers(s, stream, req);
+}
+
+bool recover_is_demoted(const struct cluster *, const struct store_view *) {
+    return false;
 }
 
 void cluster_recover(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {

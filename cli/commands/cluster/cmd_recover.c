@@ -72,6 +72,21 @@ static int check_schedulers_exist(struct client *c, const struct strv *names) {
     return r;
 }
 
+/* Sets *RET if LOST names every scheduler but one, and there are several. */
+static int check_leaves_one_scheduler(struct client *c, const struct strv *lost, bool *ret) {
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    Orlop__Empty q = ORLOP__EMPTY__INIT;
+    Orlop__MemberListAnswer *list;
+    int r = client_call(c, ORLOP__METHOD__MEMBER_LIST, &q, &a, &list);
+    if (r) return r;
+
+    size_t n_lost = 0;
+    for (size_t i = 0; i < list->n_members; i++)
+        n_lost += list->members[i]->member && strv_has(lost, list->members[i]->member->node);
+    *ret = n_lost && n_lost + 1 == list->n_members;
+    return 0;
+}
+
 /* Until the leader has marked a node down, a failover would try to copy from it. Returns -EBUSY if one stays up. */
 static int await_nodes_down(struct client *c, const struct strv *lost, struct err *err) {
     const int64_t began_ms = clock_mono_ms();
@@ -129,9 +144,10 @@ static int recover_cluster(struct client *c, const struct strv *lost) {
 
 /* --- the takeover ---------------------------------------------------------------------------- */
 
-static int confirm_takeover(const struct recover_options *o, const struct lost_primaries *l) {
+static int confirm_takeover(const struct recover_options *o, const struct lost_primaries *l,
+                            bool removes_schedulers) {
     lost_primaries_print(l);
-    if (!l->has_leader) render_message("This node becomes the only scheduler.");
+    if (removes_schedulers) render_message("This node becomes the only scheduler.");
     for (size_t i = 0; i < o->lost.n; i++)
         render_message(
             "%s must be switched off. If it is only unreachable, its services will run twice.",
@@ -139,22 +155,48 @@ static int confirm_takeover(const struct recover_options *o, const struct lost_p
     return o->yes ? 0 : prompt_confirm(NULL, NULL, 0);
 }
 
-/* Asks again only if there is a standby that is not among CONFIRMED. */
-static int fail_over_standbys(struct client *c, const struct recover_options *o,
-                              const struct lost_primaries *confirmed) {
-    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    struct lost_primaries now;
+static int fetch_once_down(struct client *c, const struct strv *lost, struct arena *a,
+                           struct lost_primaries *ret) {
     struct err err = {0};
-    int r = await_nodes_down(c, &o->lost, &err);
-    if (r < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
+    if (await_nodes_down(c, lost, &err) < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
 
-    r = lost_primaries_fetch(c, &o->lost, &a, &now);
+    int r = lost_primaries_fetch(c, lost, a, ret);
+    if (!r && !ret->has_leader)
+        r = cli_fail(EXIT_FAILED, "the cluster has lost its leader; repeat the command");
+    return r;
+}
+
+/* Asks again only if there is a standby that the user has not seen in SHOWN. */
+static int recover_and_fail_over(struct client *c, const struct recover_options *o,
+                                 const struct lost_primaries *shown) {
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    struct lost_primaries now = {0};
+    int r = confirm_takeover(o, shown, true);
+    if (!r) r = recover_lost_quorum(c, &o->lost);
+    if (!r) r = fetch_once_down(c, &o->lost, &a, &now);
     if (r) return r;
-    if (!now.has_leader)
-        return cli_fail(EXIT_FAILED, "the cluster has lost its leader; repeat the command");
-    if (!lost_primaries_were_shown(&now, confirmed))
-        r = confirm_takeover(o, &now);
-    else if (!now.n && (confirmed->has_leader || confirmed->unknown))
+
+    if (!lost_primaries_were_shown(&now, shown))
+        r = confirm_takeover(o, &now, false);
+    else if (!now.n && shown->unknown)
+        lost_primaries_print(&now);
+    return r ? r : lost_primaries_fail_over(c, &now, o->timeout_s);
+}
+
+/* The survivor has the only vote, an interrupted command has recovered it, or the other schedulers still have a quorum. */
+static int take_over_with_leader(struct client *c, const struct recover_options *o) {
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    struct lost_primaries now = {0};
+    bool leaves_one = false;
+    int r = check_nodes_exist(c, &o->lost);
+    if (!r) r = fetch_once_down(c, &o->lost, &a, &now);
+    if (!r) r = check_leaves_one_scheduler(c, &o->lost, &leaves_one);
+    if (r) return r;
+    if (leaves_one) return recover_and_fail_over(c, o, &now);
+
+    if (now.n)
+        r = confirm_takeover(o, &now, false);
+    else
         lost_primaries_print(&now);
     return r ? r : lost_primaries_fail_over(c, &now, o->timeout_s);
 }
@@ -165,16 +207,10 @@ static int take_over(struct client *c, const struct recover_options *o) {
     client_set_retry_ms(c, PATIENCE_MS);
     int r = lost_primaries_fetch(c, &o->lost, &a, &shown);
     if (r) return r;
+    if (shown.has_leader) return take_over_with_leader(c, o);
 
-    if (shown.has_leader) {
-        shown.n = 0; /* nothing is confirmed yet */
-        r = check_nodes_exist(c, &o->lost);
-    } else {
-        r = check_schedulers_exist(c, &o->lost);
-        if (!r) r = confirm_takeover(o, &shown);
-        if (!r) r = recover_lost_quorum(c, &o->lost);
-    }
-    return r ? r : fail_over_standbys(c, o, &shown);
+    r = check_schedulers_exist(c, &o->lost);
+    return r ? r : recover_and_fail_over(c, o, &shown);
 }
 
 static int run(struct cli *cli, const struct recover_options *o) {

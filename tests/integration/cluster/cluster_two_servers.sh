@@ -148,22 +148,51 @@ case_second_server_dies() {
     deploy_beside 1
     await_copies 1
     machine_kill 2
+    expect_output 2 'This node becomes the only scheduler' m1 recover --lost m2 --failover
     expect_output 0 'shop/db starts on m1 from a copy' m1 recover --lost m2 --failover --yes
     expect_starts 1 "m2 m1"
 
-    echo "== the first restarts, and waits until the second responds"
+    echo "== the survivor restarts, and does not wait for the lost server"
+    restart_machine 1
+    expect_starts 1 "m2 m1 m1"
+    machine_boot 2
+    expect_old_copy_started_once 1 m2
+    eventually 'failover.writes_lost' status_of 1 '.problems[].code'
+    eventually 'this is a worker node|no longer a scheduler' m2 ps
+}
+
+case_first_server_waits_after_a_restart() {
+    new_cluster
+    deploy_beside 2
+    await_copies 1
+    machine_kill 2
     restart_machine 1
     eventually 'waiting for m2.* if it is switched off and did not take over' no_leader 1
     machine_boot 2
-    expect_starts 1 "m2 m1 m1"
-    expect_old_copy_started_once 1 m2
+    expect_starts 1 "m1 m1"
 
-    echo "== or until it is given up"
+    echo "== or until the second is given up"
     machine_kill 2
     restart_machine 1
     eventually 'waiting for m2' no_leader 1
     expect_code 0 m1 recover --lost m2
-    expect_starts 1 "m2 m1 m1 m1"
+    expect_starts 1 "m1 m1 m1"
+}
+
+# The leader has committed the demotion, so it returns as the only scheduler, and starts its copy.
+case_no_takeover_during_a_demotion() {
+    new_cluster
+    deploy_beside 2
+    await_copies 2
+    kill -STOP "$(as 2 holder agent)" # so that m2 does not become a worker node yet
+    expect_code 0 m1 node demote m2
+    machine_kill 1
+    restart_machine 2
+    eventually 'this one was demoted and cannot take over' no_leader 2
+    expect_output 7 'm2 cannot take over: it was demoted' m2 recover --lost m1 --failover --yes
+
+    machine_boot 1
+    expect_starts 1 "m1 m1"
 }
 
 # The operator's mistake: the first server is only cut off.

@@ -190,7 +190,7 @@ static void refused(const struct err *err) {
 }
 
 static void start(void *) {
-    static const struct store_ops ops = {apply, snapshot, restore, leading};
+    static const struct store_ops ops = {apply, snapshot, restore, leading, NULL};
     static uv_loop_t loop;
     struct err err = {0};
     struct store *store = NULL;

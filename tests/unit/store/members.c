@@ -60,7 +60,7 @@ static void leading(void *ctx, bool is, uint64_t term) {
     m->term = term;
 }
 
-static const struct store_ops store_ops = {apply, snapshot, restore, leading};
+static const struct store_ops store_ops = {apply, snapshot, restore, leading, NULL};
 
 /* --- connections ----------------------------------------------------------------------------- */
 

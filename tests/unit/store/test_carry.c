@@ -72,7 +72,7 @@ static void leading(void *ctx, bool is, uint64_t) {
     ((struct machine *) ctx)->leading = is;
 }
 
-static const struct store_ops ops = {apply, snapshot, restore, leading};
+static const struct store_ops ops = {apply, snapshot, restore, leading, NULL};
 
 static void on_done(void *ctx, int status, uint64_t) {
     ((struct machine *) ctx)->acked += status == 0;

@@ -76,7 +76,7 @@ static void leading(void *ctx, bool is, uint64_t term) {
     m->leading = is;
 }
 
-static const struct store_ops ops = {apply, snapshot, restore, leading};
+static const struct store_ops ops = {apply, snapshot, restore, leading, NULL};
 
 static char dir[64];
 

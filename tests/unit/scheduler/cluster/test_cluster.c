@@ -416,6 +416,81 @@ static void test_cluster_member_without_a_vote_is_told_that_it_is_out(void **sta
     assert_int_equal(write_one(w, 1, 2, &err), 0);
 }
 
+static void expect_takeover_refused(struct world *w, int i, int lost) {
+    int64_t end = clock_mono_ms() + PATIENCE_MS;
+    for (struct err err = {0}; !strstr(err.text, "cannot take over: it was demoted");) {
+        err = (struct err){0};
+        assert_true(recover(w, i, (const char *[]){w->s[lost].name}, 1, &err) < 0);
+        if (clock_mono_ms() > end) fail_msg("%s", err.text);
+        (void) client_wait(client_of(w, i), 20);
+    }
+}
+
+static void restart_scheduler(struct world *w, int i) {
+    end_scheduler(w, i, SIGKILL);
+    client_close(steal_ptr(&w->s[i].client));
+    run_scheduler(w, i);
+}
+
+/* The leader disconnects when it commits the demotion, and dies before the other learns the outcome. */
+static void test_cluster_member_being_demoted_does_not_take_over(void **state) {
+    struct world *w = *state;
+    struct err err = {0};
+    start_three(w);
+    const int leader = wait_for(w, 1, SCHEDULERS, 0), other = leader % SCHEDULERS + 1;
+    const int third = other % SCHEDULERS + 1;
+    assert_int_equal(remove_member(w, leader, third, &err), 0);
+    end_scheduler(w, third, SIGKILL);
+    wait_for(w, other, 2, 0);
+    write_to(w, leader, 1); /* the Raft configuration has two voters by now */
+
+    assert_int_equal(remove_member(w, leader, other, &err), 0);
+    end_scheduler(w, leader, SIGKILL);
+    expect_takeover_refused(w, other, leader);
+    restart_scheduler(w, other);
+    expect_takeover_refused(w, other, leader);
+}
+
+/* The refused request stays in the log, which a restarted scheduler cannot apply without a leader. */
+static void test_cluster_member_takes_over_after_its_refused_demotion(void **state) {
+    struct world *w = *state;
+    struct err err = {0};
+    start(w, 1);
+    wait_for(w, 1, 1, 0);
+    write_to(w, 1, 1);
+    assert_int_equal(remove_member(w, 1, 1, &err), -EBUSY);
+    for (int i = 2; i <= SCHEDULERS; i++) {
+        give_identity(w, i);
+        run_scheduler(w, i);
+    }
+    wait_for(w, 1, SCHEDULERS, 0);
+
+    end_scheduler(w, 2, SIGKILL);
+    end_scheduler(w, 3, SIGKILL);
+    restart_scheduler(w, 1);
+    wait_until_lost(w);
+    assert_int_equal(recover(w, 1, (const char *[]){w->s[2].name, w->s[3].name}, 2, &err), 0);
+}
+
+static void test_cluster_only_voter_gives_up_its_learner(void **state) {
+    struct world *w = *state;
+    struct err err = {0};
+    const char *lost[] = {w->s[2].name};
+    start(w, 2);
+    write_to(w, 2, 1);
+    assert_int_equal(recover(w, 1, lost, 1, &err), -EINVAL);
+
+    end_scheduler(w, 2, SIGKILL);
+    wait_until_lost(w);
+    assert_int_equal(recover(w, 1, lost, 1, &err), 0);
+    waitpid(w->s[1].pid, NULL, 0);
+    run_scheduler(w, 1);
+    write_to(w, 1, 2);
+    assert_int_equal(remove_member(w, 1, 2, &err), -ENOENT);
+    run_scheduler(w, 2);
+    wait_until_out(w, 2);
+}
+
 /* It lets another one lead first, is told that it is out, and disturbs nobody. */
 struct waiting {
     bool over;
@@ -547,6 +622,9 @@ int main(void) {
         TEST(test_cluster_recovers_from_a_lost_majority),
         TEST(test_cluster_is_restored_from_a_backup),
         TEST(test_cluster_member_without_a_vote_is_told_that_it_is_out),
+        TEST(test_cluster_member_being_demoted_does_not_take_over),
+        TEST(test_cluster_member_takes_over_after_its_refused_demotion),
+        TEST(test_cluster_only_voter_gives_up_its_learner),
         TEST(test_cluster_lets_its_leader_go),
         TEST(test_cluster_member_without_its_key_does_not_start),
     };
