@@ -48,9 +48,6 @@ void cluster_backup_stream(struct sched *s, struct bus_stream *stream, const Pro
 void cluster_restore(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void cluster_restore_plan(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 
-/* Whether a service of the struct sched SCHED has a standby, which another scheduler could start after a recovery. */
-bool cluster_has_standby(void *sched);
-
 /* The Raft role of NODE's scheduler (NodeInfo.scheduler); "" for a worker node. */
 const char *cluster_raft_role_of_node(const struct sched *s, const struct store_view *v,
                                       const char *node);

@@ -61,6 +61,7 @@ struct node_facts {
 struct scheduler_facts {
     bool has_leader;
     bool awaits_learner; /* this is the only voter, and another scheduler may have taken over */
+    bool is_demoted;     /* it cannot take over */
     bool had_leader;     /* since this scheduler started */
     bool state_unknown;  /* it had none, and cannot tell which entries of its log are committed */
     const char *leader;  /* "" unless it is a member of a cluster */

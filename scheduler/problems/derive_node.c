@@ -43,6 +43,9 @@ static void report_no_leader(const struct problem_sink *to, const struct schedul
     struct buf remedy;
     buf_init(&remedy, PROBLEM_REMEDY_MAX - 1);
     struct finding f = {.kind = PROBLEM_NO_LEADER, .remedy = upgrade_remedy(facts)};
+    if (!f.remedy && facts->is_demoted)
+        f.remedy = "start or reconnect the other schedulers; this one was demoted and cannot take "
+                   "over, so if they are permanently lost, restore the cluster from a backup";
     if (!f.remedy) f.remedy = takeover_remedy(facts, &remedy);
     if (facts->awaits_learner && facts->n_down)
         problem_report(to, f,

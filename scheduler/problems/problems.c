@@ -11,6 +11,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "scheduler/cluster/cluster.h"
+#include "scheduler/cluster/recover.h"
 #include "scheduler/core/feature.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/session/path_faults.h"
@@ -135,6 +136,7 @@ void problems_scheduler_facts(struct sched *s, struct scheduler_facts *ret) {
     *ret = (struct scheduler_facts){
         .has_leader = s->ready,
         .awaits_learner = view.awaits_learner,
+        .is_demoted = s->cluster && recover_is_demoted(s->cluster, &view),
         .had_leader = view.has_advanced,
         .state_unknown = !s->ready && (view.replay_pending || !map_len(&s->state.nodes)),
         .leader = "",
