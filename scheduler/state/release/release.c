@@ -91,6 +91,11 @@ bool release_has_pending_admin_removal(const struct app *a) {
     return false;
 }
 
+const struct spec *release_candidate_unless_failed(const struct app *a) {
+    const struct candidate *c = a->release.candidate;
+    return c && !c->failed ? c->manifest : NULL;
+}
+
 int release_check_no_candidate(const struct app *a, struct err *why) {
     if (!a || a->removing || !(a->release.candidate || legacy_requested(a->spec))) return 0;
     return err_say(why, -EBUSY,

@@ -25,6 +25,8 @@ static inline bool release_keeps_for_logs(const struct service *svc) {
 bool release_has_stopped_migration(const struct service *svc);
 /* Whether an administrator's deployment removes a service of A when it is accepted. */
 bool release_has_pending_admin_removal(const struct app *a);
+/* The manifest that A is rolling out, or NULL. */
+const struct spec *release_candidate_unless_failed(const struct app *a);
 /* -EBUSY if A (may be NULL) has a candidate. For changes that a rollout cannot test. */
 must_use int release_check_no_candidate(const struct app *a, struct err *why);
 

@@ -11,7 +11,6 @@
 #include "proto/model/revision.h"
 #include "proto/model/upgrade.h"
 #include "scheduler/state/release/app_history.h"
-#include "scheduler/state/release/candidate.h"
 #include "scheduler/state/release/legacy.h"
 #include "scheduler/state/release/release.h"
 
@@ -272,11 +271,11 @@ static void list_services(const struct rollback_input *in, struct arena *arena,
 
 /* NULL: no rollback is rolling out. `scale` meanwhile writes revisions that only repeat it. */
 static const struct spec *rollback_under_way(const struct app *a) {
-    const struct candidate *c = a->release.candidate;
+    const struct spec *candidate = release_candidate_unless_failed(a);
     const struct spec *p;
-    for (size_t i = 0; c && !c->failed && (p = app_history_at(a, i)); i++) {
+    for (size_t i = 0; candidate && (p = app_history_at(a, i)); i++) {
         if (p->revision <= a->release.accepted->revision ||
-            revisions_differ(c->manifest->app, p->app, NULL, 0))
+            revisions_differ(candidate->app, p->app, NULL, 0))
             break;
         if (p->cause == SPEC_ROLLBACK) return p;
     }
