@@ -8,7 +8,7 @@
 #include "proto/base/mem.h"
 #include "proto/model/restore_operand.h"
 #include "scheduler/features/snapshots/state/snaps_quota.h"
-#include "scheduler/state/data/data_records.h"
+#include "scheduler/state/data/data_losses.h"
 #include "scheduler/state/data/locality.h"
 #include "scheduler/state/rules.h"
 #include "state/fetch_scope.h"
@@ -192,7 +192,7 @@ static int download_next(struct operation *op) {
     Orlop__EntrySnapAdd entry;
     if (x->n_downloaded == x->app->n_uploads) {
         if (x->snap.moment_unix_ms != x->app->snap->moment_unix_ms &&
-            data_records_find_loss(&op->sched->state))
+            data_losses_find(&op->sched->state))
             note_mixed_age(x);
         int r = op->arena.exhausted ? -ENOMEM : make_snapshot_add_entry(x, &entry);
         return r < 0 ? r

@@ -10,6 +10,7 @@
 #include "proto/base/str.h"
 #include "proto/identity/role.h"
 #include "scheduler/state/data/data_inventory.h"
+#include "scheduler/state/data/data_losses.h"
 #include "scheduler/state/data/data_records.h"
 #include "scheduler/state/data/locality.h"
 #include "scheduler/state/data/volname.h"
@@ -59,7 +60,7 @@ static int lose_state_directory(struct state *s, struct node *n) {
     locality_mark_node_volumes_lost(s, n);
     data__disk_lost(n);
     r = STATE_FEATURES_CALL(disk_lost, s, n);
-    return r ? r : data_records_on_node_disk_lost(s, &before);
+    return r ? r : data_losses_on_node_disk_lost(s, &before);
 }
 
 int apply__node_register(struct state *s, const Orlop__EntryNodeRegister *e, struct err *why) {

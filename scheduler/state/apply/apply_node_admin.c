@@ -9,6 +9,7 @@
 #include "proto/validate/check.h"
 #include "scheduler/state/admission/only_copy.h"
 #include "scheduler/state/data/data_inventory.h"
+#include "scheduler/state/data/data_losses.h"
 #include "scheduler/state/data/locality.h"
 #include "scheduler/state/identities.h"
 #include "scheduler/state/identity/members.h"
@@ -131,7 +132,7 @@ int apply__node_remove(struct state *s, const Orlop__NodeRemoveRequest *r, struc
         e = apply__principal_remove(s, &p, why);
     }
     if (!e) e = app_history_record_lost_logs(s, n);
-    if (!e) e = data_records_on_node_removed(s, n);
+    if (!e) e = data_losses_on_node_removed(s, n);
     if (!e) e = detach_all_tasks(s, n);
     if (!e) e = STATE_FEATURES_CALL(disk_lost, s, n);
     if (!e) e = state__add_tombstone(s, TOMB_NODE, 0, n->name, NULL);

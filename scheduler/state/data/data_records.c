@@ -3,14 +3,10 @@
 
 #include <errno.h>
 
-#include "bind_mounts.h"
 #include "data_apps.h"
-#include "data_policy.h"
 #include "proto/base/subpath.h"
-#include "proto/model/microvm.h"
 #include "removed_clones.h"
 #include "scheduler/state/rows.h"
-#include "scheduler/state/rules.h"
 #include "scheduler/state/swap_locks.h"
 #include "volname.h"
 
@@ -59,7 +55,7 @@ int data_records_put(struct state *s, const Orlop__DataEntry *e) {
     return -ENOMEM;
 }
 
-static int add_record(struct state *s, const Orlop__DataEntry *e) {
+int data_records_add(struct state *s, const Orlop__DataEntry *e) {
     size_t limit = tenant_of(e->app).set ? DATA_RECORDS_MAX / 2 : DATA_RECORDS_MAX;
     return map_len(e->diverged ? &s->data_diverged : &s->data_records) < limit
                ? data_records_put(s, e)
@@ -70,7 +66,7 @@ int data_records_add_global(struct state *s, const char *volume, const struct no
     Orlop__DataEntry e = volume_entry(volume, n->name);
     e.per_node = true;
     if (s->rules < RULES_DATA_RECORDS || data_records_has_volume(s, volume, n->name)) return 0;
-    return add_record(s, &e);
+    return data_records_add(s, &e);
 }
 
 /* A copy that a container uses is that of a global service, or is reported as a second copy (volume_groups.h). */
@@ -109,7 +105,7 @@ int data_records_add_found_copy(struct state *s, const char *volume, const struc
         /* The copy would block a failover to N, so it becomes a snapshot like the one that a failover leaves behind. */
         e.salvage = service_has_standby(s, original);
         e.swap = e.salvage ? str_hash(volume, strlen(volume)) ^ s->applied_idx : 0;
-        return add_record(s, &e);
+        return data_records_add(s, &e);
     }
     return r;
 }
@@ -152,100 +148,6 @@ void data_records_forget_volume(struct state *s, const char *volume, const char 
     } else {
         data_records_remove(s, is_volume_named, volume);
     }
-}
-
-/* --- losses --- */
-
-const Orlop__DataEntry *data_records_find_loss(const struct state *s) {
-    map_each (const Orlop__DataEntry, e, &s->data_diverged)
-        if (data_is_loss(e)) return e;
-    return NULL;
-}
-
-static bool swap_replaces_loss(const Orlop__Swap *w, const Orlop__DataEntry *e);
-
-static bool task_uses_entry(const struct task *t, const Orlop__DataEntry *e) {
-    const Orlop__Service *def = t->def->def;
-    if (!str_eq(e->app, t->service->app->name)) return false;
-    if (e->kind != DATA_KIND(BIND))
-        return e->slot == t->slot && str_eq(e->service, t->service->name);
-
-    for (size_t i = 0; i < def->n_mounts; i++)
-        if (binds_is_host_path(def, def->mounts[i]) && subpath_of(def->mounts[i]->source, e->name))
-            return true;
-    return false;
-}
-
-static bool is_being_restored(const struct state *s, const Orlop__DataEntry *e) {
-    const Orlop__Swap *w = snaps_find_app_swap(s, e->app);
-    return w && w->phase == ORLOP__SWAP__PHASE__STARTING && !w->back && swap_replaces_loss(w, e);
-}
-
-int data_records_check_no_awaited_loss(const struct task *t, struct err *why) {
-    const struct state *s = t->service->app->state;
-    map_each (const Orlop__DataEntry, e, &s->data_diverged) {
-        if (!e->awaited || !task_uses_entry(t, e) || is_being_restored(s, e)) continue;
-
-        char what[DATA_TEXT_MAX];
-        Orlop__DataEntry shown = *e;
-        if (e->kind != DATA_KIND(BIND)) shown.name = tenant_bare(e->name);
-        return err_say(why, -ENODATA,
-                       "lost %.100s with node %.64s: use `orlop restore --from SOURCE`, or the "
-                       "`orlop data rm` command that `orlop status` shows",
-                       data_describe(&shown, what), e->node);
-    }
-    return 0;
-}
-
-/* A service waits for any other volume (locality.h). The scheduler cannot tell whether a host path has survived. */
-static bool needs_loss_record(const Orlop__DataEntry *e) {
-    return !e->diverged && !e->lost && !*e->excluded &&
-           (*e->task || e->kind == DATA_KIND(BIND) ||
-            (e->kind == DATA_KIND(VOLUME) && e->per_node));
-}
-
-/* Caches and the copies of a global service start empty, and a sandbox returns to its last pause. */
-static bool service_waits_for(const struct state *s, const Orlop__DataEntry *e) {
-    if (!locality_awaits_losses(s) || e->per_node) return false;
-    const struct task *t = state_task(s, e->task);
-    return !t || !(data_policy_is_cache(t) || sandbox_is_app(t->spec->app) ||
-                   rule_is_oneshot(t->service));
-}
-
-/* An unresolved earlier loss keeps its time. */
-static int record_loss(struct state *s, Orlop__DataEntry e) {
-    char key[DATA_KEY_MAX];
-    e.awaited = service_waits_for(s, &e);
-    e.task = "";
-    e.node_away = false;
-    e.lost = e.diverged = true;
-    e.since_unix_ms = s->now_ms;
-    return map_get(&s->data_diverged, data_key(&e, key)) ? 0 : add_record(s, &e);
-}
-
-int data_records_on_node_disk_lost(struct state *s, const struct data_list *before) {
-    int r = 0;
-    for (size_t i = 0; !r && s->rules >= RULES_DATA_RECORDS && i < before->n; i++) {
-        Orlop__DataEntry e = *before->v[i];
-        const bool on_host = e.kind == DATA_KIND(BIND) || e.kind == DATA_KIND(PROJECT_FILE);
-        e.task = "";
-        e.node_away = false;
-        if (data_is_loss(&e)) e.swap = 0; /* a running restore has lost its files too */
-        /* Host paths are outside the state directory, so they stay in the inventory. */
-        if (data_is_loss(&e) || (on_host && (e.diverged || !data_deployed_app(s, e.app))))
-            r = add_record(s, &e);
-        if (!r && needs_loss_record(before->v[i])) r = record_loss(s, *before->v[i]);
-    }
-    return r;
-}
-
-int data_records_on_node_removed(struct state *s, const struct node *n) {
-    auto_data_list struct data_list list = {0};
-    int r = data_list(s, (struct data_filter){.node = n->name}, &list);
-    for (size_t i = 0; !r && i < list.n; i++)
-        if (needs_loss_record(list.v[i]) && service_waits_for(s, list.v[i]))
-            r = record_loss(s, *list.v[i]);
-    return r;
 }
 
 /* --- removed apps --- */
@@ -311,7 +213,7 @@ int data_records_app_removing(struct state *s, const struct app *a, bool volumes
         const char *subpath =
             keeps_subpaths && e.kind == DATA_KIND(VOLUME) ? mounted_subpath(a->spec, e.name) : NULL;
         if (subpath) e.subpath = subpath;
-        if (outlives_app(&e, a)) r = add_record(s, &e);
+        if (outlives_app(&e, a)) r = data_records_add(s, &e);
     }
     remove_unneeded_project_files(s, a->name);
     return r;
@@ -319,7 +221,7 @@ int data_records_app_removing(struct state *s, const struct app *a, bool volumes
 
 /* --- swaps --- */
 
-static bool swap_item_overwrites_entry(const Orlop__SwapFill *f, const Orlop__DataEntry *e) {
+bool data_records_fill_overwrites(const Orlop__SwapFill *f, const Orlop__DataEntry *e) {
     if (e->kind == DATA_KIND(VOLUME)) return str_eq(f->place->volume, e->name);
     const char *rest = e->kind == DATA_KIND(BIND) ? subpath_of(e->name, f->place->path) : NULL;
     return rest && (!*f->subpath || subpath_of(rest, f->subpath));
@@ -329,7 +231,7 @@ int data_records_check_swap(const struct state *s, const Orlop__Swap *w, struct 
     map_each (const Orlop__DataEntry, e, &s->data_diverged)
         for (size_t k = 0; k < w->n_fills; k++)
             if (!e->lost && str_eq(w->fills[k]->node, e->node) &&
-                swap_item_overwrites_entry(w->fills[k], e))
+                data_records_fill_overwrites(w->fills[k], e))
                 return err_say(why, -EBUSY,
                                "this would overwrite the diverged copy of %.100s on node %.64s; "
                                "see `orlop status`",
@@ -341,7 +243,7 @@ int data_records_check_swap(const struct state *s, const Orlop__Swap *w, struct 
 /* Records the copy of E that the fill F has left behind on a node that is down. */
 static int record_diverged(struct state *s, const Orlop__Swap *w, const Orlop__SwapFill *f,
                            Orlop__DataEntry e) {
-    if (e.diverged || e.per_node || f->was_lost || !swap_item_overwrites_entry(f, &e)) return 0;
+    if (e.diverged || e.per_node || f->was_lost || !data_records_fill_overwrites(f, &e)) return 0;
     if (e.kind == DATA_KIND(VOLUME)) e.node = w->failover ? w->failover->from : f->awaited;
     const struct node *n = state_node(s, e.node);
     if (!n || str_eq(e.node, f->node) || (e.kind == DATA_KIND(BIND) && n->up)) return 0;
@@ -352,7 +254,7 @@ static int record_diverged(struct state *s, const Orlop__Swap *w, const Orlop__S
     e.lost = false;
     e.swap = w->id;
     e.since_unix_ms = s->now_ms;
-    return add_record(s, &e);
+    return data_records_add(s, &e);
 }
 
 /* A volume that the app does not mount is not in its list of data. */
@@ -376,7 +278,7 @@ static int record_restored(struct state *s, const Orlop__Swap *w, const Orlop__S
     }
     if (!str_eq(tenant_bare(w->app), DATA_NO_APP)) e.app = w->app;
     e.per_node = e.kind == DATA_KIND(VOLUME) && !locality_node(s, e.name);
-    return !*e.name || map_get(&s->data_records, data_key(&e, key)) ? 0 : add_record(s, &e);
+    return !*e.name || map_get(&s->data_records, data_key(&e, key)) ? 0 : data_records_add(s, &e);
 }
 
 static bool diverged_in_swap(const Orlop__DataEntry *e, const void *swap) {
@@ -384,67 +286,10 @@ static bool diverged_in_swap(const Orlop__DataEntry *e, const void *swap) {
     return e->diverged && !e->lost && e->swap == w->id && str_eq(e->app, w->app);
 }
 
-static bool swap_replaces_loss(const Orlop__Swap *w, const Orlop__DataEntry *e) {
-    const Orlop__SnapPlace__Kind kind = e->kind == DATA_KIND(VM_DISK)
-                                            ? ORLOP__SNAP_PLACE__KIND__ROOT
-                                            : ORLOP__SNAP_PLACE__KIND__ANONYMOUS;
-    for (size_t i = 0; data_is_loss(e) && i < w->n_fills; i++) {
-        const Orlop__SwapFill *f = w->fills[i];
-        const Orlop__SnapPlace *p = f->place;
-        if (!*f->tree || f->if_missing) continue;
-        if (e->kind == DATA_KIND(BIND)) {
-            if (swap_item_overwrites_entry(f, e) &&
-                (str_eq(f->node, e->node) || (!e->per_node && str_eq(w->app, e->app))))
-                return true;
-            continue;
-        }
-        if (!f->bytes || *f->subpath) continue;
-        if (e->kind == DATA_KIND(VOLUME)
-                ? swap_item_overwrites_entry(f, e) && str_eq(f->node, e->node)
-                : p->kind == kind && p->slot == e->slot && str_eq(p->service, e->service) &&
-                      str_eq(w->app, e->app))
-            return true;
-    }
-    return false;
-}
-
-static bool is_saved_before(const Orlop__Snap *snap, int64_t time_ms) {
-    for (size_t i = 0; i < snap->n_left_out; i++)
-        if (str_eq(snap->left_out[i], DATA_MIXED_AGE_NOTE)) return false;
-    return snap->moment_unix_ms < time_ms;
-}
-
-void data_records_swap_begun(struct state *s, const Orlop__Swap *w, const Orlop__Snap *source) {
-    if (!source || w->kind != ORLOP__SWAP__KIND__ROLLBACK) return;
-    map_each (Orlop__DataEntry, e, &s->data_diverged)
-        if (swap_replaces_loss(w, e))
-            e->swap = is_saved_before(source, e->since_unix_ms) ? w->id : 0;
-}
-
-static bool is_restored_loss(const Orlop__DataEntry *e, const void *swap) {
-    const Orlop__Swap *w = swap;
-    return e->swap && e->swap == w->id && swap_replaces_loss(w, e);
-}
-
-void data_records_swap_done(struct state *s, const Orlop__Swap *w) {
-    if (data_records_find_loss(s)) data_records_remove(s, is_restored_loss, w);
-
-    /* The source was newer than the loss. That stays on record, but the service has data again. */
-    map_each (Orlop__DataEntry, e, &s->data_diverged)
-        if (swap_replaces_loss(w, e)) e->awaited = false;
-}
-
-/* The target of the move W was removed, and the undo has put the source's files back. */
-static bool is_loss_of_move_target(const Orlop__DataEntry *e, const void *swap) {
-    const Orlop__Swap *w = swap;
-    return e->awaited && w->kind == ORLOP__SWAP__KIND__MOVE && swap_replaces_loss(w, e);
-}
-
 int data_records_on_swap_applied(struct state *s, const Orlop__Swap *w) {
     auto_data_list struct data_list list = {0};
     int r = 0;
     if (w->back) data_records_remove(s, diverged_in_swap, w);
-    if (w->back) data_records_remove(s, is_loss_of_move_target, w);
     if (w->back || (w->kind != ORLOP__SWAP__KIND__ROLLBACK && !w->failover)) return 0;
     for (size_t i = 0; !r && !data_deployed_app(s, w->app) && i < w->n_fills; i++)
         r = record_restored(s, w, w->fills[i]);

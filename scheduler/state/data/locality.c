@@ -438,7 +438,7 @@ int locality_check_volumes(const struct task *t, struct err *why) {
         if (volume) r = check_lost(s, t, volume, why);
         if (volume && !r) r = check_volume_not_swap_locked(s, t, volume, why);
     }
-    return r ? r : data_records_check_no_awaited_loss(t, why);
+    return r;
 }
 
 /* Refuses to create another copy of a tenant's volume on N. Older releases made such copies, so one

@@ -11,7 +11,7 @@
 #include "proto/model/restore_operand.h"
 #include "proto/model/zone.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
-#include "scheduler/state/data/data_records.h"
+#include "scheduler/state/data/data_losses.h"
 
 enum { CONTENTS_ENTRIES_MAX = 16384, CONTENTS_NOTES_MAX = 500 }; /* both go into one log entry */
 enum { CONTENTS_REASON_MAX = 40 }; /* leaves room for the remedy in an error */
@@ -278,7 +278,7 @@ static void summarize_catalog(struct contents *c) {
 /* After a data loss the backup counts as incomplete. Otherwise the last backup with that data could expire. */
 static void flag_unresolved_data_loss(struct contents *c) {
     char what[DATA_TEXT_MAX];
-    const Orlop__DataEntry *e = data_records_find_loss(c->state);
+    const Orlop__DataEntry *e = data_losses_find(c->state);
     if (e && !c->missing.code)
         err_say(&c->missing, -ENODATA,
                 "the loss of %.100s on node %s is unresolved; see `orlop status`",

@@ -8,6 +8,7 @@
 #include "scheduler/state/data/data_apps.h"
 #include "scheduler/state/data/data_inventory.h"
 #include "scheduler/state/data/data_left_behind.h"
+#include "scheduler/state/data/data_losses.h"
 #include "scheduler/state/data/data_records.h"
 #include "scheduler/state/data/data_unsaved.h"
 #include "scheduler/state/data/removed_clones.h"
@@ -224,6 +225,7 @@ const struct state_feature data_state = {
     .save = save_data,
     .load = load_data,
     .fini = free_data,
+    .check_task_data = data_losses_check_task,
     .disk_lost = forget_node_data,
     .tenant_removed = forget_tenant_data,
 };

@@ -20,7 +20,7 @@
 #include "scheduler/state/apps/leftovers.h"
 #include "scheduler/state/changes.h"
 #include "scheduler/state/data/data_inventory.h"
-#include "scheduler/state/data/data_records.h"
+#include "scheduler/state/data/data_losses.h"
 #include "scheduler/state/data/locality.h"
 #include "scheduler/state/release/app_history.h"
 #include "scheduler/state/release/legacy.h"
@@ -70,7 +70,7 @@ static int enter_phase(struct state *s, Orlop__Swap next, Orlop__Swap__Phase pha
     snprintf(text, sizeof text, "%s%s: %s%s%s", snaps_swap_kind_name(&next),
              next.back ? " is undone" : "", phase_text(&next), *next.text ? ": " : "", next.text);
     if (phase != ORLOP__SWAP__PHASE__STAGING) trigger_service_replanning(s, &next);
-    if (phase == ORLOP__SWAP__PHASE__DONE) data_records_swap_done(s, &next);
+    if (phase == ORLOP__SWAP__PHASE__DONE) data_losses_swap_done(s, &next);
     if (snaps_swap_is_over(&next)) {
         for (size_t i = 0; i < next.n_fills; i++)
             if (snaps__queue_node_for_gc(s, next.fills[i]->node) < 0) return -ENOMEM;
@@ -242,6 +242,7 @@ static int finish_swapping(struct state *s, Orlop__Swap next) {
     if (next.failover && !next.back)
         apply__emit_app_event(s, CHANGE_SWAP, next.app,
                               standbys_describe_failover(next.failover, event));
+    if (next.back) data_losses_swap_undone(s, &next);
     if (data__on_swap_applied(s, &next) < 0 || standbys__update_after_swap(s, &next) < 0)
         return -ENOMEM;
     start_services(s, &next);
@@ -414,7 +415,7 @@ int apply__swap_begin(struct state *s, const Orlop__SwapBeginRequest *r, struct 
     next.back = false;
     next.revision = 0;
     next.aside_bytes = snaps_quota_starts_sandbox(r) ? 0 : snaps_quota_undo_bytes(s, &next);
-    data_records_swap_begun(s, &next, snaps_find(s, tenant_beside(next.app, next.snapshot, key)));
+    data_losses_swap_begun(s, &next, snaps_find(s, tenant_beside(next.app, next.snapshot, key)));
     e = data_only_keep_definition(s, &next);
     if (!e) e = standbys__swap_begun(s, &next);
     return e < 0 ? e : enter_phase(s, next, ORLOP__SWAP__PHASE__STAGING);

@@ -13,8 +13,8 @@
 #include "scheduler/state/apps/leftovers.h"
 #include "scheduler/state/apps/names.h"
 #include "scheduler/state/data/data_inventory.h"
+#include "scheduler/state/data/data_losses.h"
 #include "scheduler/state/data/data_mounts.h"
-#include "scheduler/state/data/data_records.h"
 #include "scheduler/state/data/volname.h"
 #include "scheduler/state/release/release.h"
 #include "scheduler/state/rules.h"
@@ -246,7 +246,7 @@ static int check_part_count(const struct choice *c, struct err *why) {
 /* The node of such a replica's last container no longer has that container's files. */
 static bool replica_awaits_lost_data(const struct service *svc, uint32_t slot, struct err *why) {
     const struct task *t = state_newest(svc, slot);
-    return t && !t->node && data_records_check_no_awaited_loss(t, why) < 0;
+    return t && !t->node && data_losses_check_task(t, why) < 0;
 }
 
 /* A job has no replicas, but uses the volumes of slot 1. A global service has a slot for every
