@@ -66,6 +66,8 @@ port=$(copy port tally 80) && exec {line}<>"/dev/tcp/$(address 2)/${port##*:}" &
 exec {line}>&-
 expect "its port leads to it" 7 "$(copy exec -T tally cat /data/n)"
 expect_code 0 copy down -v -t 0
+has_no_chunks() { prints_nothing disk "$1" find snapshots -type f -path '*/chunks/*'; }
+for m in 1 2; do wait_until 60 has_no_chunks $m || fail "m$m keeps the clone's snapshot data"; done
 expect_code 0 orlop clone shop copy --node m2
 expect "once more under that name" original "$(copy exec -T tally cat /data/whose)"
 expect_code 0 copy down -v -t 0

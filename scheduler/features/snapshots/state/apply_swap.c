@@ -55,6 +55,20 @@ static void trigger_service_replanning(struct state *s, const Orlop__Swap *w) {
     }
 }
 
+/* W was the last user of its trees on their source nodes too, unless its snapshot still has them. */
+static int queue_nodes_of_swap_for_gc(struct state *s, const Orlop__Swap *w) {
+    char key[TENANT_FULL_MAX];
+    const bool has_snapshot = snaps_find(s, tenant_beside(w->app, w->snapshot, key)) != NULL;
+    int r = 0;
+    for (size_t i = 0; !r && i < w->n_fills; i++) {
+        const Orlop__SwapFill *f = w->fills[i];
+        r = snaps__queue_node_for_gc(s, f->node);
+        for (size_t k = 0; !r && !has_snapshot && k < f->n_from; k++)
+            r = snaps__queue_node_for_gc(s, f->from[k]);
+    }
+    return r;
+}
+
 /* NEXT is a shallow copy of the stored swap; its pointers are invalid afterwards. */
 static int enter_phase(struct state *s, Orlop__Swap next, Orlop__Swap__Phase phase) {
     char text[2 * ERR_TEXT_MAX], app[TENANT_FULL_MAX], said[ERR_TEXT_MAX];
@@ -72,8 +86,7 @@ static int enter_phase(struct state *s, Orlop__Swap next, Orlop__Swap__Phase pha
     if (phase != ORLOP__SWAP__PHASE__STAGING) trigger_service_replanning(s, &next);
     if (phase == ORLOP__SWAP__PHASE__DONE) data_losses_swap_done(s, &next);
     if (snaps_swap_is_over(&next)) {
-        for (size_t i = 0; i < next.n_fills; i++)
-            if (snaps__queue_node_for_gc(s, next.fills[i]->node) < 0) return -ENOMEM;
+        if (queue_nodes_of_swap_for_gc(s, &next) < 0) return -ENOMEM;
         if (!keeps_services) next.n_services = 0;
         next.n_fills = next.n_only = next.n_notes = next.n_bind_homes = 0;
         next.manifest = next.before = "";
