@@ -450,7 +450,7 @@ static void report_storage(void *ctx, Orlop__Heartbeat *h) {
     h->wants_collection = a->image_requests && agent_images_wants_collection(a->image_requests);
     core_set_limit_usage(&a->core, NODE_LIMIT_IMAGE_NAMES, image_store_count_names(a->images),
                          IMAGE_NAMES_MAX);
-    h->disk_stalled_ms = disk_probe_stalled_ms(&a->core.paths);
+    disk_probe_report(&a->core.paths, h);
 }
 
 static void report_anonymous(void *ctx, const struct task *t, Orlop__TaskStatus *status) {

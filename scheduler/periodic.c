@@ -5,10 +5,13 @@
 #include "proto/base/mem.h"
 #include "scheduler/api/problem_list.h"
 #include "scheduler/cluster/clock_sync.h"
+#include "scheduler/cluster/cluster.h"
 #include "scheduler/core/cpu_budget.h"
 #include "scheduler/core/feature.h"
 #include "scheduler/plan/autoscaler.h"
+#include "scheduler/raft/store.h"
 #include "scheduler/session/agents.h"
+#include "scheduler/state/identity/members.h"
 
 enum { SECOND_MS = 1000, BEHIND_MS = 5 }; /* the loop's timers may be a little early */
 
@@ -82,11 +85,22 @@ static void sync_cluster_clock(struct periodic *x) {
     x->clock_offset_ms = s->clock_offset_ms;
 }
 
+static void ignore_transfer_result(void *) {
+}
+
+/* A leader applies no entry before it has stored it, but its heartbeats still prevent an election. */
+static void hand_over_if_disk_hangs(struct sched *s) {
+    const struct member *self = s->ready ? state_member(&s->state, store_id(s->store)) : NULL;
+    if (self && agents_info_of(s->agents, self->node).disk_stalled_ms >= DISK_HUNG_MS)
+        cluster_transfer_leadership(s->cluster, ignore_transfer_result, NULL);
+}
+
 static void on_second(void *ctx) {
     enum { MANY_TASKS = 1000 }; /* a request then allocates more than the trim threshold */
     struct periodic *x = ctx;
     mem_keep_large(map_len(&x->measure.sched->state.tasks) >= MANY_TASKS);
     sync_cluster_clock(x);
+    hand_over_if_disk_hangs(x->measure.sched);
     bool may_plan = x->measure.sched->ready && are_node_states_known(x);
     feature_each (f, tick) f->tick(x->measure.sched, may_plan);
     if (x->measure.sched->ready) {

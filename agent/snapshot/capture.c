@@ -15,10 +15,12 @@
 #include "agent/snapshot/quiesce.h"
 #include "agent/snapshot/sources.h"
 #include "proto/base/clock.h"
+#include "proto/base/disk.h"
 #include "proto/base/fd.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/timer.h"
+#include "proto/model/standby.h"
 #include "proto/model/tenant.h"
 
 enum { CAPTURE_LOOK_MS = 1, CAPTURE_RETRY_MS = 20, CAPTURE_NOTES_MAX = 16 };
@@ -88,6 +90,16 @@ struct capture {
 
 /* ---- in the pool ---- */
 
+/* While a disk fills up, the standby must stay recent enough for a failover. Its differences are small and temporary. */
+static void allow_part_of_reserve(const struct paths *p, struct snapstore *store) {
+    const uint64_t part = STANDBY_RESERVE_BYTES;
+    struct disk_space space;
+    if (disk_space_read(p->state, &space) < 0) return;
+
+    const uint64_t keep = space.free_bytes > 2 * part ? space.free_bytes - part : part;
+    if (keep < store->keep_free_bytes) store->keep_free_bytes = keep;
+}
+
 static int begin_store_capture(struct capture *c, const struct snapstore_source *sources, size_t n,
                                struct snapstore_capture **ret) {
     char path[SNAPDIR_PATH_MAX];
@@ -98,6 +110,7 @@ static int begin_store_capture(struct capture *c, const struct snapstore_source 
     if (c->owner.set) store.most_memory_bytes = SNAP_TENANT_MEMORY;
     if (c->request->for_backup) store.references = c->request->app;
     if (c->request->as_patches) store.bases = c->files.bases;
+    if (c->request->for_standby) allow_part_of_reserve(&c->part->core->paths, &store);
     store.memory_bytes = &c->spent->bytes;
     int r = snapstore_begin(&store, sources, n, ret, &c->err);
     if (r < 0 || !c->request->limited) return r;

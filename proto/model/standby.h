@@ -17,6 +17,8 @@ enum {
     STANDBY_GROUP_MAX = 16,       /* services */
     STANDBY_VOLUMES_MAX = 16,     /* of a group */
     STANDBY_OWNERS_MAX = 16,      /* of an app */
+    /* A copy may use this much of the primary's disk reserve, and leaves as much free. */
+    STANDBY_RESERVE_BYTES = 16 << 20,
 };
 
 /* How long a task may outlive its node's lease, so that it has ended after AFTER_MS of silence. 2% cover clock drift. */

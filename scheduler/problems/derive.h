@@ -51,7 +51,8 @@ struct node_facts {
     int64_t clock_skew_ms; /* its clock minus the leader's */
     int64_t cert_until_s;
     const char *disk_users; /* the largest apps on a nearly full disk; NULL or "": unknown */
-    uint64_t disk_stalled_ms;
+    uint64_t disk_stalled_ms, volumes_disk_stalled_ms;
+    bool disk_read_only, volumes_disk_read_only;
     const char *memory_shortage;      /* see memory_shortage_describe */
     const struct limit_usage *limits; /* by enum node_limit */
     const Orlop__PathFault *path_faults;

@@ -9,6 +9,7 @@
 #include "proto/model/node_path.h"
 #include "proto/model/upgrade.h"
 #include "scheduler/state/data/locality.h"
+#include "scheduler/state/nodes/disk_fault.h"
 #include "scheduler/state/state_feature.h"
 
 enum {
@@ -87,13 +88,19 @@ static void check_disk(const struct problem_sink *to, const struct node *n, cons
                    str_empty(users) ? "" : "; its largest apps are ", users ? users : "");
 }
 
-static void check_disk_stall(const struct problem_sink *to, const struct node *n,
-                             uint64_t stalled_ms) {
-    enum { STALL_S = 20 };
-    if (stalled_ms / 1000 < STALL_S) return;
-    problem_report(to, (struct finding){.kind = PROBLEM_DISK_STALLED, .node = n->name},
-                   "the disk of node %s has not completed a write for more than %d s", n->name,
-                   STALL_S);
+static void check_disk_stall(const struct problem_sink *to, const struct node *n, const char *disk,
+                             uint64_t stalled_ms, enum problem_kind kind) {
+    if (stalled_ms < DISK_HUNG_PROBLEM_MS) return;
+    problem_report(to, (struct finding){.kind = kind, .node = n->name},
+                   "the %s of node %s has not completed a write for more than %d s", disk, n->name,
+                   DISK_HUNG_PROBLEM_MS / 1000);
+}
+
+static void check_disk_writable(const struct problem_sink *to, const struct node *n,
+                                const char *disk, bool is_read_only, enum problem_kind kind) {
+    if (!is_read_only) return;
+    problem_report(to, (struct finding){.kind = kind, .node = n->name},
+                   "the %s of node %s is read-only, or fails with I/O errors", disk, n->name);
 }
 
 static void check_clock(const struct problem_sink *to, const struct node *n, int64_t skew_ms) {
@@ -181,7 +188,12 @@ void problems_derive_node(const struct problem_sink *to, const struct node *n,
                PROBLEM_INODES_LOW, PROBLEM_INODES_FULL);
     check_disk(to, n, "disk for volumes", facts->volumes_disk, NULL, PROBLEM_VOLUME_DISK_LOW,
                PROBLEM_VOLUME_DISK_FULL);
-    check_disk_stall(to, n, facts->disk_stalled_ms);
+    check_disk_stall(to, n, "disk", facts->disk_stalled_ms, PROBLEM_DISK_STALLED);
+    check_disk_stall(to, n, "disk for volumes", facts->volumes_disk_stalled_ms,
+                     PROBLEM_VOLUME_DISK_STALLED);
+    check_disk_writable(to, n, "disk", facts->disk_read_only, PROBLEM_DISK_READ_ONLY);
+    check_disk_writable(to, n, "disk for volumes", facts->volumes_disk_read_only,
+                        PROBLEM_VOLUME_DISK_READ_ONLY);
     if (!str_empty(facts->memory_shortage))
         problem_report(to, (struct finding){.kind = PROBLEM_MEMORY_LOW, .node = n->name},
                        "node %s %s", n->name, facts->memory_shortage);

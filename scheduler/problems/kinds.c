@@ -9,6 +9,9 @@ static const char retake_snapshot[] = "fix the cause, and check with `orlop snap
                                       "the next scheduled snapshot clears this";
 static const char fix_proxy[] =
     "fix the cause on NODE, or select other nodes with `orlop route set --node NAME`";
+static const char inspect_disk[] = "check the disk and the kernel's log on NODE";
+static const char repair_disk[] = "check the kernel's log on NODE, repair or replace the disk, and "
+                                  "restart the machine";
 static const char check_network[] = "check the network between the nodes";
 static const char check_replicas[] = "fix the cause, then run `orlop up`";
 
@@ -105,8 +108,10 @@ const struct problem_def problem_defs[PROBLEM__KINDS] = {
                                    "start the schedulers that `orlop node ls` shows as down, or "
                                    "add a scheduler"},
     [PROBLEM_VOLUME_MISSING] = {"volume.missing", PROBLEM_CRITICAL, "see `orlop data ls`"},
-    [PROBLEM_DISK_STALLED] = {"node.disk_stalled", PROBLEM_CRITICAL,
-                              "check the disk and the kernel's log on NODE"},
+    [PROBLEM_DISK_STALLED] = {"node.disk_stalled", PROBLEM_CRITICAL, inspect_disk},
+    [PROBLEM_DISK_READ_ONLY] = {"node.disk_read_only", PROBLEM_CRITICAL, repair_disk},
+    [PROBLEM_VOLUME_DISK_STALLED] = {"volume.disk_stalled", PROBLEM_CRITICAL, inspect_disk},
+    [PROBLEM_VOLUME_DISK_READ_ONLY] = {"volume.disk_read_only", PROBLEM_CRITICAL, repair_disk},
     [PROBLEM_MEMORY_LOW] = {"node.memory_low", PROBLEM_WARNING,
                             "give the largest users a memory limit, move them, or add memory"},
     [PROBLEM_LIMIT_NEAR] = {"limit.near", PROBLEM_WARNING, "remove what is no longer needed"},

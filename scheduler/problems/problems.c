@@ -165,14 +165,18 @@ static void derive_node_problems(struct sched *s, const struct problem_sink *to)
     map_each (const struct node, n, &s->state.nodes) {
         const struct agents_info info = agents_info_of(s->agents, n->name);
         Orlop__PathFault faults[NODE_PATH_FAULTS_MAX];
+        /* A failed disk can be why the node is down, so its last report stays. */
         struct node_facts facts = {.too_old = info.too_old,
+                                   .disk_stalled_ms = info.disk_stalled_ms,
+                                   .volumes_disk_stalled_ms = info.volumes_disk_stalled_ms,
+                                   .disk_read_only = info.disk_read_only,
+                                   .volumes_disk_read_only = info.volumes_disk_read_only,
                                    .path_faults = faults,
                                    .n_path_faults = path_faults_of(s->agents, n, faults)};
         if (n->up || info.connected) {
             facts.disk = info.disk;
             facts.volumes_disk = info.volumes_disk;
             facts.disk_users = info.disk_users;
-            facts.disk_stalled_ms = info.disk_stalled_ms;
             facts.memory_shortage = info.memory_shortage;
             facts.limits = info.limits;
             facts.clock_skew_ms = info.clock_known ? info.clock_skew_ms : 0;

@@ -52,6 +52,7 @@ bool agents_is_stuck(struct agents_lag *lag, uint64_t acked_idx, uint64_t newest
 }
 
 bool agents__may_renew_lease(const struct agent *g, int64_t now) {
+    if (now < g->fenced_until_ms) return false;
     return !g->lag.since_ms || now - g->lag.since_ms <= AGENTS_VIEW_LAG_MS - AGENTS_LEASE_MS;
 }
 
@@ -61,6 +62,8 @@ void agents__reset_lease_timers(struct agents *a) {
     map_each (struct agent, g, &a->by_node) {
         g->heard_ms = g->leased_ms = now;
         g->refused_until_ms = 0;
+        g->disk_fault = (struct disk_fault){0};
+        g->disk = g->volumes_disk = (struct disk_report){0}; /* from an earlier leadership */
         g->lag = (struct agents_lag){0}; /* other leaders may have granted leases */
     }
     for (size_t i = 0; map_next(&a->sched->state.nodes, &i, NULL, &value);) {

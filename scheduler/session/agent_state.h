@@ -8,6 +8,7 @@
 #include "proto/model/node_limits.h"
 #include "proto/model/node_path.h"
 #include "scheduler/core/sched.h"
+#include "scheduler/state/nodes/disk_fault.h"
 #include "view_shared.h"
 
 struct session;
@@ -91,18 +92,19 @@ struct agent {
     int64_t heard_ms;         /* last contact, in monotonic time */
     int64_t leased_ms;        /* no leader has granted it a lease since then */
     int64_t refused_until_ms; /* it gets no session before then */
+    int64_t fenced_until_ms;  /* it gets no lease and is not marked up before then */
     bool seen;                /* it has sent Hello to this process */
     bool too_old;             /* its last Hello was refused because of its release */
     struct agents_lag lag;
     uint64_t acked_idx; /* never decreases, even across sessions */
     uint32_t cpu_permille;
     uint64_t memory_used_bytes;
-    struct disk_space disk, volumes_disk;
+    struct disk_report disk, volumes_disk;
+    struct disk_fault disk_fault;
     char memory_shortage[MEMORY_SHORTAGE_TEXT_MAX];
     struct limit_usage limits[NODE_LIMIT__COUNT]; /* those that are nearly reached */
     bool clock_known;                             /* these three as in struct agents_info */
     int64_t clock_skew_ms, cert_until_s;
-    uint64_t disk_stalled_ms;
     struct agents_disk_users disk_users;
     int64_t collected_ms;            /* monotonic: its last garbage collection; 0: none */
     enum disk_level collected_level; /* of its disk then */
@@ -148,7 +150,7 @@ bool agents__is_worker(const struct agents *a, const struct bus_peer *p);
 /* Charges a message of LEN bytes to P's rate limit WHAT. False: over the limit. */
 bool agents_within_rate(struct agents *a, const struct bus_peer *p, enum agents_share what,
                         size_t len);
-/* False: the node lags so much that it may be marked down when a lease granted now expires. */
+/* False: the node is fenced, or lags so much that it may be marked down when a lease granted now expires. */
 bool agents__may_renew_lease(const struct agent *g, int64_t now);
 /* Restarts all leases. */
 void agents__reset_lease_timers(struct agents *a);

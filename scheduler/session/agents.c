@@ -227,6 +227,23 @@ void agents_end_boot_grace(struct agents *a, const char *node) {
     if (g) g->seen = true;
 }
 
+void agents_fence(struct agents *a, const struct node *n, enum agents_fence_mode mode,
+                  const char *reason) {
+    enum { FENCE_MS = 3 * AGENTS_TICK_MS };
+    const int64_t now = clock_mono_ms();
+    struct agent *g = agents__find_or_create(a, n->name);
+    if (!g) return; /* the next tick tries again */
+    g->fenced_until_ms = now + FENCE_MS;
+
+    /* The tasks of a node that is down are replaced at once, so its lease must have ended. */
+    if (now - g->leased_ms <= AGENTS_LEASE_MS) return;
+
+    const bool disconnects = mode == AGENTS_FENCE_DISCONNECTED;
+    if (disconnects) g->refused_until_ms = now + AGENTS_KEEP_DOWN_MS;
+    if (!g->down_proposed && (n->up || (disconnects && n->returning_idx)))
+        propose_down(a, n, g, reason);
+}
+
 void agents_follow(struct agents *a) {
     session_fail_all(a);
     view_shared_fini(&a->views);
@@ -281,11 +298,15 @@ struct agents_info agents_info_of(const struct agents *a, const char *node) {
         .clock_known = g->clock_known,
         .clock_skew_ms = g->clock_skew_ms,
         .cert_until_s = g->cert_until_s,
-        .disk = g->disk,
-        .volumes_disk = g->volumes_disk,
+        .disk = g->disk.space,
+        .volumes_disk = g->volumes_disk.space,
         .memory_shortage = g->memory_shortage,
         .disk_users = g->disk_users.text,
-        .disk_stalled_ms = g->disk_stalled_ms,
+        .disk_stalled_ms = g->disk.stalled_ms,
+        .volumes_disk_stalled_ms = g->volumes_disk.stalled_ms,
+        .disk_read_only = g->disk.read_only,
+        .volumes_disk_read_only = g->volumes_disk.read_only,
+        .disk_fault = g->disk_fault,
         .limits = g->limits,
     };
 }

@@ -16,11 +16,13 @@ struct agents_info {
     bool clock_known;      /* false: no heartbeat yet */
     int64_t clock_skew_ms; /* its wall clock minus ours, at its last heartbeat */
     int64_t cert_until_s;  /* when its certificate expires; 0: unknown, or it does not */
-    struct disk_space disk, volumes_disk; /* from its last heartbeat; zeros: unknown */
-    const char *memory_shortage;          /* likewise; NULL or "": none */
-    const char *disk_users;               /* NULL or "": unknown */
-    uint64_t disk_stalled_ms;             /* see Heartbeat */
-    const struct limit_usage *limits;     /* likewise, by enum node_limit; may be NULL */
+    struct disk_space disk, volumes_disk;              /* from its last heartbeat; zeros: unknown */
+    const char *memory_shortage;                       /* likewise; NULL or "": none */
+    const char *disk_users;                            /* NULL or "": unknown */
+    uint64_t disk_stalled_ms, volumes_disk_stalled_ms; /* these four as in Heartbeat */
+    bool disk_read_only, volumes_disk_read_only;
+    struct disk_fault disk_fault;
+    const struct limit_usage *limits; /* likewise, by enum node_limit; may be NULL */
 };
 
 must_use int agents_new(struct sched *s, struct agents **ret);
@@ -33,6 +35,14 @@ void agents_accept(struct agents *a, struct bus_stream *stream);
 void agents_lead(struct agents *a);
 /* NODE is declared lost, so it is marked down after one lease, without the time that a new process allows for a boot. */
 void agents_end_boot_grace(struct agents *a, const char *node);
+enum agents_fence_mode {
+    AGENTS_FENCE_CONNECTED, /* it may reconnect, so that its heartbeats show a recovery */
+    AGENTS_FENCE_DISCONNECTED, /* it may not, because the planner would then wait for it to stop its tasks */
+};
+/* Grants N no lease although it sends heartbeats, and marks it down once its last lease has ended. This lasts a few seconds, so
+ * repeat it on each tick. */
+void agents_fence(struct agents *a, const struct node *n, enum agents_fence_mode mode,
+                  const char *reason);
 /* On losing leadership: makes the nodes reconnect to the new leader. */
 void agents_follow(struct agents *a);
 /* Sets the callback that supplies the scheduler list for nodes. */

@@ -213,17 +213,18 @@ static void answer_heartbeat(void *ctx, int status) {
 
 static void collect_garbage_if_due(struct agents *a, struct agent *g, bool is_requested) {
     enum { URGENT_INTERVAL_MS = 2000, LOW_DISK_INTERVAL_MS = 60000, CLUSTER_INTERVAL_MS = 100 };
-    const bool is_low = disk_level(&g->disk) != DISK_OK;
+    const enum disk_level level = disk_level(&g->disk.space);
+    const bool is_low = level != DISK_OK;
     if (!is_low) g->disk_users = (struct agents_disk_users){0};
     if (!is_low && !is_requested) return;
 
-    const bool is_urgent = is_requested || disk_level(&g->disk) > g->collected_level;
+    const bool is_urgent = is_requested || level > g->collected_level;
     const int64_t interval_ms = is_urgent ? URGENT_INTERVAL_MS : LOW_DISK_INTERVAL_MS;
     const bool is_due = !g->collected_ms || g->heard_ms - g->collected_ms >= interval_ms;
     if (!is_due || g->heard_ms < a->collect_due_ms) return;
 
     g->collected_ms = g->heard_ms;
-    g->collected_level = disk_level(&g->disk);
+    g->collected_level = level;
     a->collect_due_ms = g->heard_ms + CLUSTER_INTERVAL_MS;
     feature_each (f, collect_garbage) f->collect_garbage(a->sched, g->name);
 }
@@ -238,15 +239,22 @@ static void record_limit_usage(struct agent *g, const Orlop__Heartbeat *h) {
     }
 }
 
+static void record_disks(struct agent *g, const Orlop__Heartbeat *h) {
+    g->disk =
+        (struct disk_report){disk_space_from_pb(h->disk), h->disk_stalled_ms, h->disk_read_only};
+    if (h->volumes) g->volumes_disk.space = disk_space_from_pb(h->volumes->disk);
+    g->volumes_disk.stalled_ms = h->volumes_disk_stalled_ms;
+    g->volumes_disk.read_only = h->volumes_disk_read_only;
+    g->disk_fault = disk_fault_update(g->disk_fault, &g->disk, &g->volumes_disk, g->heard_ms);
+}
+
 void session_heartbeat(struct session *s, const Orlop__Heartbeat *h) {
     struct agent *g = s->agent;
     g->heard_ms = clock_mono_ms();
     g->cpu_permille = h->cpu_permille;
     g->memory_used_bytes = h->memory_used_bytes;
     memory_shortage_describe(h->memory, g->memory_shortage);
-    g->disk = disk_space_from_pb(h->disk);
-    g->disk_stalled_ms = h->disk_stalled_ms;
-    if (h->volumes) g->volumes_disk = disk_space_from_pb(h->volumes->disk);
+    record_disks(g, h);
     record_firewall_status(&g->firewall, h->firewall);
     record_occupied_ports(&g->taken, h);
     path_faults_record(g, h);

@@ -198,7 +198,7 @@ static void start_session(struct session *s) {
     }
     if (is_held_down_for_failover(s)) {
         session_fail(s, -EAGAIN,
-                     "this node has not applied its updates, and stays down for a failover");
+                     "this node cannot stop its containers, and stays down for a failover");
         return;
     }
     if (is_ahead_of_restore(s)) {

@@ -23,6 +23,7 @@ void session_propose_up(struct session *s) {
     const struct node *n = state_node(&s->agents->sched->state, s->agent->name);
     if (!n || n->up || s->up_proposed || s->acked_idx < s->sync_idx || runs_orphaned_tasks(s, n))
         return;
+    if (clock_mono_ms() < s->agent->fenced_until_ms) return;
     Orlop__EntryNodeUp e = ORLOP__ENTRY_NODE_UP__INIT;
     e.node = s->agent->name;
     e.acked_idx = s->acked_idx;

@@ -9,14 +9,15 @@
 #include "proto/base/mem.h"
 #include "snapshot_api.pb-c.h"
 
-enum { LEASE_POLL_MS = 500 };
+enum { POLL_MS = 500 };
 
 static const struct usage failover_usage = {
     .dry_run = true,
     .line = "failover [OPTIONS] SERVICE",
     .summary = "Start a service from its standby copy (x-orlop.standby). If its node is up, the\n"
                "remaining changes are copied first and nothing is lost. Otherwise the writes\n"
-               "since the last copy are lost. Services that share a volume with it move too.",
+               "since the last copy are lost, as they are if its disk has failed. Services that\n"
+               "share a volume with it move too.",
     .examples = "orlop failover db\n"
                 "orlop failover --dry-run db",
     .min = 1,
@@ -27,6 +28,11 @@ struct failover {
     Orlop__FailoverRequest request;
     const Orlop__FailoverPlan *plan;
     uint64_t earlier_swap; /* the app's latest one before the plan was made */
+};
+
+struct failover_options {
+    uint32_t timeout_s;
+    bool yes, detach;
 };
 
 static int read_failover_plan(struct failover *f, struct arena *a) {
@@ -62,6 +68,10 @@ static void print_failover_plan(const char *service, const Orlop__FailoverPlan *
         render_message("%s is up, but a volume is missing there: the writes since that copy will "
                        "be lost. If its disk is only unmounted, mount it instead.",
                        plan->from);
+    else if (plan->abandons_volumes)
+        render_message("The writes since that copy will be lost%s%s. The named volumes on %s are "
+                       "saved as a snapshot once that is possible.",
+                       *plan->abandon_reason ? ", because " : "", plan->abandon_reason, plan->from);
     else if (!*plan->from)
         render_message(
             "Its node was removed or has lost its disk: the writes since that copy are lost.");
@@ -98,7 +108,7 @@ static int await_lease_end(const struct failover *f, struct err *err) {
         if (first)
             render_message("Waiting %s, until %s has certainly stopped on %s.",
                            duration_exact(now->wait_ms, text), f->request.service, now->from);
-        r = client_wait(f->client, LEASE_POLL_MS);
+        r = client_wait(f->client, POLL_MS);
         if (r < 0) return err_say(err, r, "interrupted");
     }
 }
@@ -118,6 +128,9 @@ static int begin_failover(const struct failover *f, struct arena *a) {
 }
 
 static int confirm_failover(const struct failover *f, bool yes) {
+    if (f->plan->needs_force && !f->request.force && f->plan->abandons_volumes)
+        return cli_fail(EXIT_FAILED, "%s may be unable to stop %s; accept that with --force",
+                        f->plan->from, f->request.service);
     if (f->plan->needs_force && !f->request.force)
         return cli_fail(EXIT_FAILED,
                         "%s may still be running on %s: make sure that the machine is off, then "
@@ -126,15 +139,51 @@ static int confirm_failover(const struct failover *f, bool yes) {
     return f->plan->lossless || yes ? 0 : prompt_confirm(NULL, NULL, 0);
 }
 
+static int run_planned_failover(const struct failover *f, const struct failover_options *o,
+                                struct arena *a) {
+    int r = confirm_failover(f, o->yes);
+    if (!r) r = begin_failover(f, a);
+    if (!r && !o->detach) r = swap_follow(f->client, f->request.app, o->timeout_s);
+    return r;
+}
+
+/* Whether this command's failover without loss has begun and failed, leaving the data on the old node. If it is being undone,
+ * this waits for that, because no other failover can begin meanwhile. */
+static bool lossless_failover_has_failed(const struct failover *f) {
+    enum { UNDO_POLLS = 120 };
+    for (unsigned polls = 0; f->plan->lossless; polls++) {
+        SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+        const Orlop__Swap *swap = NULL;
+        if (swap_fetch_latest(f->client, f->request.app, &a, &swap) != 0) return false;
+        if (!swap || swap->id == f->earlier_swap || !swap->failover) return false;
+
+        if (swap->phase == ORLOP__SWAP__PHASE__FAILED) return true;
+        if (!swap->back || polls == UNDO_POLLS) return swap->back;
+        if (client_wait(f->client, POLL_MS) < 0) return false;
+    }
+    return false;
+}
+
+static int fall_back_to_copy(struct failover *f, const struct failover_options *o,
+                             struct arena *a) {
+    render_message("The remaining changes cannot be copied, so --force uses the standby copy.");
+    f->request.use_copy = true;
+    int r = read_failover_plan(f, a);
+    if (r) return r;
+    print_failover_plan(f->request.service, f->plan);
+    return run_planned_failover(f, o, a);
+}
+
 int cmd_failover(struct cli *cli, int argc, char **argv) {
-    uint32_t timeout_s = 0;
-    bool yes = false, force = false, detach = false;
+    struct failover_options o = {0};
+    bool force = false;
     auto_args struct args args = {0};
     const struct opt opts[] = {
-        {'y', "yes", NULL, OPT_FLAG, &yes, "accept the loss of writes without a prompt"},
-        {0, "force", NULL, OPT_FLAG, &force, "assert that the unreachable node is switched off"},
-        {'d', "detach", NULL, OPT_FLAG, &detach, "return once the operation has started"},
-        {0, "wait-timeout", "TIME", OPT_SECONDS, &timeout_s,
+        {'y', "yes", NULL, OPT_FLAG, &o.yes, "accept the loss of writes without a prompt"},
+        {0, "force", NULL, OPT_FLAG, &force,
+         "use the copy if the node fails to send its changes, or is unreachable and switched off"},
+        {'d', "detach", NULL, OPT_FLAG, &o.detach, "return once the operation has started"},
+        {0, "wait-timeout", "TIME", OPT_SECONDS, &o.timeout_s,
          "maximum time to wait once it has started"},
         {0}};
     int r = args_parse(cli, &failover_usage, opts, true, argc, argv, &args);
@@ -165,8 +214,9 @@ int cmd_failover(struct cli *cli, int argc, char **argv) {
     if (cli->dry_run && f.plan->needs_force && !force)
         render_message("It may still be running there, so the failover needs --force.");
     if (cli->dry_run) return 0;
-    r = confirm_failover(&f, yes);
-    if (!r) r = begin_failover(&f, &a);
-    if (!r && !detach) r = swap_follow(c, app, timeout_s);
+
+    r = run_planned_failover(&f, &o, &a);
+    if (r == EXIT_FAILED && force && lossless_failover_has_failed(&f))
+        r = fall_back_to_copy(&f, &o, &a);
     return r;
 }

@@ -186,7 +186,7 @@ int swap_follow_restore(struct client *c, const char *app, const Orlop__App *bef
                                                            : "keeps its previous files",
                      m->text,
                      m->failover && m->kind == ORLOP__SWAP__KIND__MOVE
-                         ? "; if the old node is down, repeat the command to use the standby copy"
+                         ? "; `orlop failover --force` can use the standby copy instead"
                          : "");
     if (failed && undoes) fprintf(stderr, "%s: undone; its previous files are restored\n", app);
     if (!r && !failed && m->failover) report_failover(app, m);

@@ -3,7 +3,9 @@
 
 #include <errno.h>
 
+#include "failover_patches.h"
 #include "proto/base/clock.h"
+#include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "scheduler/features/images/image_prefetch.h"
 #include "scheduler/features/snapshots/state/move.h"
@@ -26,7 +28,10 @@ struct precopy {
     Orlop__Swap *swap; /* a copy of the stored swap */
     struct map held;   /* nodes whose garbage collection is suspended */
     struct choice choice;
-    struct snap_capture *taking; /* the running capture, or NULL */
+    struct snap_capture *taking;      /* the running capture, or NULL */
+    struct failover_patches *patches; /* of the last round, if it had any */
+    bool uses_patches;                /* for the volumes; the other files are captured after them */
+    bool is_sending_patches;
     bool has_trees, is_last;
     unsigned rounds, tries;
     int64_t began_ms, last_round_ms, not_before_ms;
@@ -75,16 +80,22 @@ static const char *source_task_id(const struct precopy *m, const Orlop__SwapFill
     return NULL;
 }
 
+static bool is_sent_as_patch(const struct precopy *m, const Orlop__SwapFill *f) {
+    return m->uses_patches && *f->place->volume;
+}
+
 static int add_source_to_capture(struct precopy *m, const Orlop__SwapFill *f, struct err *why) {
     struct choice *c = &m->choice;
     const char *task = source_task_id(m, f, why);
     if (!task) return -ESTALE;
+    if (is_sent_as_patch(m, f)) return 0;
     Orlop__CaptureRequest *q = map_get(&c->nodes, f->node);
     if (!q) q = pb_new(&c->arena, capture_request);
     Orlop__CapturePlace *p = pb_new(&c->arena, capture_place);
     if (!q || !p || map_set(&c->nodes, f->node, q) < 0) sched_die("out of memory");
     q->app = m->swap->app;
     q->at_rest = m->swap->phase == ORLOP__SWAP__PHASE__STOPPING;
+    q->for_standby = m->swap->failover != NULL;
     p->place = f->place;
     p->place->file = ""; /* pointed into the previous round's arena */
     p->task = arena_strdup(&c->arena, task);
@@ -99,6 +110,8 @@ static void set_captured_trees_on_fills(struct precopy *m) {
     for (size_t i = 0; i + 1 < m->swap->n_fills; i += 2) {
         const Orlop__SwapFill *from = m->swap->fills[i];
         Orlop__SwapFill *to = m->swap->fills[i + 1];
+        if (is_sent_as_patch(m, to)) continue;
+        to->base_swap = 0;
         to->tree = to->place->file = "";
         to->n_from = to->made.len = 0;
         for (size_t k = 0; k < m->choice.snap.n_parts; k++) {
@@ -135,17 +148,20 @@ static void on_round_captured(void *ctx, const struct err *err) {
     wake_swapper(m);
 }
 
-static void begin_round(struct precopy *m) {
+static void capture_files(struct precopy *m) {
     struct err why = {0};
     int r = 0;
     selection_fini(&m->choice);
     m->choice = (struct choice){.snap = ORLOP__SNAP__INIT, .unfrozen = true, .flags = SELECT_MADE};
     m->choice.snap.app = m->swap->app;
     arena_init(&m->choice.arena, PB_LIST_BUDGET_BYTES);
-    m->began_ms = clock_mono_ms();
-    m->said = (struct err){0};
     for (size_t i = 0; !r && i < m->swap->n_fills; i += 2)
         r = add_source_to_capture(m, m->swap->fills[i], &why);
+    if (!r && !map_len(&m->choice.nodes)) {
+        on_round_captured(m, &why);
+        return;
+    }
+
     /* A stream would resend the files that the standby has already. */
     if (!r && !m->swap->failover)
         r = snap_capture_stream(m->x->sched, &m->choice, m->swap->fills[1]->node, m->swap->id,
@@ -154,6 +170,31 @@ static void begin_round(struct precopy *m) {
         r = snap_capture_begin(m->x->sched, &m->choice, UINT64_MAX, on_round_captured, m,
                                &m->taking, &why);
     if (r < 0) note_failure(m, &why);
+}
+
+static void on_patches_sent(void *ctx, const struct err *err) {
+    struct precopy *m = ctx;
+    m->is_sending_patches = false;
+    if (!err->code)
+        capture_files(m);
+    else if (!precopy_retry_without_patches(m, err))
+        note_failure(m, err);
+    wake_swapper(m);
+}
+
+static void begin_round(struct precopy *m) {
+    struct err why = {0};
+    m->began_ms = clock_mono_ms();
+    m->said = (struct err){0};
+    if (!m->uses_patches) {
+        capture_files(m);
+        return;
+    }
+
+    failover_patches_free(steal_ptr(&m->patches));
+    m->is_sending_patches = true;
+    if (failover_patches_send(m->x->sched, m->swap, on_patches_sent, m, &m->patches, &why) < 0)
+        on_patches_sent(m, &why);
 }
 
 /* --- for the swapper ------------------------------------------------------------------------- */
@@ -166,7 +207,9 @@ struct precopy *precopy_begin(struct snapshots *x, const Orlop__Swap *w) {
     if (!m) sched_die("out of memory");
     m->x = x;
     m->last_round_ms = INT32_MAX;
-    m->is_last = w->phase == ORLOP__SWAP__PHASE__STOPPING;
+    m->uses_patches = failover_patches_are_possible(&x->sched->state, w);
+    /* Each patch has all changes since the standby copy, so further rounds would not get shorter. */
+    m->is_last = w->phase == ORLOP__SWAP__PHASE__STOPPING || m->uses_patches;
     arena_init(&m->arena, PB_LIST_BUDGET_BYTES);
     arena_init(&m->choice.arena, PB_LIST_BUDGET_BYTES);
     if (!(m->swap = arena_copy(&m->arena, &w->base))) sched_die("out of memory");
@@ -198,8 +241,8 @@ const Orlop__Swap *precopy_poll(struct precopy *m, const Orlop__Swap *w, struct 
     if (w->phase == ORLOP__SWAP__PHASE__STOPPING &&
         swaps_check_can_advance(&s->state, w, sched_now_ms(s), waiting) < 0)
         return NULL;
-    if (!m->taking && m->tries < PRECOPY_TRIES && clock_mono_ms() >= m->not_before_ms)
-        begin_round(m);
+    const bool is_busy = m->taking || m->is_sending_patches;
+    if (!is_busy && m->tries < PRECOPY_TRIES && clock_mono_ms() >= m->not_before_ms) begin_round(m);
     if (m->tries >= PRECOPY_TRIES) *failed = m->said;
     err_say(waiting, -EAGAIN, "waiting for node %s to read the files%s%s", w->fills[0]->node,
             m->said.code ? ": " : "", m->said.text);
@@ -217,10 +260,23 @@ bool precopy_needs_another_round(struct precopy *m) {
     return !m->is_last;
 }
 
+bool precopy_retry_without_patches(struct precopy *m, const struct err *err) {
+    const bool lacks_space = err->code == -ENOSPC || err->code == -EDQUOT;
+    if (!m->uses_patches || !err->code || snapshots_is_transient(err->code) || lacks_space)
+        return false;
+
+    log_warn("standby.failover", "app=%s error=\"%s\" next=\"send the whole volumes\"",
+             m->swap->app, err->text);
+    m->uses_patches = m->has_trees = false;
+    m->is_last = m->swap->phase == ORLOP__SWAP__PHASE__STOPPING;
+    return true;
+}
+
 void precopy_end(struct precopy *m) {
     const char *node;
     if (!m) return;
     if (m->taking) snap_capture_cancel(steal_ptr(&m->taking));
+    failover_patches_free(m->patches);
     for (size_t i = 0; map_next(&m->held, &i, &node, NULL);)
         snap_gc_release(m->x, node, m->swap->app, false);
     selection_fini(&m->choice);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Iterative pre-copy for a move. In STAGING it captures the running services' files without freezing, for up to
  * PRECOPY_ROUNDS_MAX rounds while they get shorter. In STOPPING it captures once more after they exit. Each difference is
- * streamed to the new node, where the swapper stages it.
+ * streamed to the new node, where the swapper stages it. A failover sends its volumes as patches instead (failover_patches.h).
  * Garbage collection on the nodes is suspended until the next phase logs the
  * final trees. Transient failures get PRECOPY_TRIES attempts. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_PRECOPY_H
@@ -20,6 +20,8 @@ const Orlop__Swap *precopy_poll(struct precopy *m, const Orlop__Swap *w, struct 
                                 struct err *failed);
 /* The nodes have staged this round. True: another one follows. */
 bool precopy_needs_another_round(struct precopy *m);
+/* A round has failed with ERR. True: a damaged standby copy may be the cause, so the next round does not rely on that copy. */
+bool precopy_retry_without_patches(struct precopy *m, const struct err *err);
 void precopy_end(struct precopy *m); /* NULL allowed */
 
 #endif

@@ -105,8 +105,11 @@ static int send_swap_request(struct swap_node *n, const Orlop__Swap *w, const ch
     q.id = w->id;
     q.app = w->app;
     q.fills = fills;
-    for (size_t i = 0; i < w->n_fills; i++)
-        if (str_eq(w->fills[i]->node, node)) fills[q.n_fills++] = w->fills[i];
+    for (size_t i = 0; i < w->n_fills; i++) {
+        if (!str_eq(w->fills[i]->node, node)) continue;
+        fills[q.n_fills++] = w->fills[i];
+        if (w->fills[i]->base_swap && n->phase->mover) q.base_id = w->fills[i]->base_swap;
+    }
     return node_call_start(n->phase->x->sched, node, ORLOP__SNAPSHOT_METHOD__NODE_SWAP, &q.base,
                            &ops, n, &n->call);
 }
@@ -203,10 +206,14 @@ static void wait_for_lease_of_task(struct swap_phase *p, const struct task *t) {
                 state_task_name(t, name), t->node->name, (long long) (timeout_ms + 999) / 1000);
 }
 
-/* The plan of a promotion has waited for the leases already, or the user has forced it. */
+/* The plan of an ordinary promotion has waited for the leases already. */
+static bool needs_lease_wait(const Orlop__Swap *w) {
+    return !standbys_is_promotion(w) || (w->failover->abandons_volumes && !w->failover->forced);
+}
+
 static void wait_for_leases(struct swap_phase *p, const Orlop__Swap *w) {
     const struct app *a = state_app(&p->x->sched->state, w->app);
-    if (!a || w->phase != ORLOP__SWAP__PHASE__STOPPING || standbys_is_promotion(w)) return;
+    if (!a || w->phase != ORLOP__SWAP__PHASE__STOPPING || !needs_lease_wait(w)) return;
 
     map_each (const struct service, svc, &a->services) {
         if (!svc->held) continue;
@@ -222,19 +229,33 @@ static void fail_if_target_was_removed(struct swap_phase *p, const Orlop__Swap *
         err_say(&p->failed, -EHOSTDOWN, "node %s was removed", target);
 }
 
+static void reset_nodes_for_next_round(struct swap_phase *p) {
+    map_each (struct swap_node, n, &p->nodes) {
+        tree_transfer_cancel(n->bringing);
+        node_call_cancel(n->call);
+        *n = (struct swap_node){.phase = p};
+    }
+}
+
+static void retry_if_patches_were_rejected(struct swap_phase *p, const Orlop__Swap *w) {
+    const struct swap_node *n =
+        p->mover && w->failover ? map_get(&p->nodes, w->failover->to) : NULL;
+    if (n && precopy_retry_without_patches(p->mover, &n->said)) reset_nodes_for_next_round(p);
+}
+
 static void poll_swap(struct swap_phase *p, const Orlop__Swap *w) {
     struct sched *s = p->x->sched;
     const char *node;
     void *n;
     if (p->proposing) return;
     p->waiting = (struct err){0};
+    retry_if_patches_were_rejected(p, w);
     const Orlop__Swap *with_trees =
         p->mover ? precopy_poll(p->mover, w, &p->waiting, &p->failed) : w;
     if (with_trees) w = with_trees;
     for (size_t i = 0; with_trees && map_next(&p->nodes, &i, &node, &n);) poll_node(p, n, w, node);
     if (p->mover && !p->failed.code && !p->waiting.code && precopy_needs_another_round(p->mover)) {
-        for (size_t i = 0; map_next(&p->nodes, &i, NULL, &n);)
-            *(struct swap_node *) n = (struct swap_node){.phase = p};
+        reset_nodes_for_next_round(p);
         sched__wake_loop(s);
         return;
     }

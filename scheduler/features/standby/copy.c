@@ -174,7 +174,7 @@ static int capture_volumes(struct copy_op *c, const struct standby *b) {
     if (!r) r = snap_gc_admit_operation(x, c->row->node, c->row->app, why);
     if (r < 0) return r;
     Orlop__CaptureRequest *q = map_get(&c->choice.nodes, b->primary->name);
-    q->skip_unchanged = true;
+    q->skip_unchanged = q->for_standby = true;
     request_patches(c, b, q);
     c->choice.flags |= SELECT_MADE;
     snap_gc_hold(x, c->row->primary, c->row->app);

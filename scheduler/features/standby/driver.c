@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "driver.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/random.h>
 
@@ -33,9 +34,18 @@ enum {
 
 /* --- records; the next tick repeats a proposal that has failed ------------------------------- */
 
-/* A dead node counts as up for a while, and its standby may then have the last copy. */
-static bool may_be_dead(const struct sched *s, const char *node) {
-    return agents_silent_ms(s->agents, node) > HEARTBEAT_FRESH_MS;
+/* A dead node counts as up for a while, and so does one whose disk has failed. Its standby may then have the last copy. */
+static bool may_have_failed(const struct sched *s, const char *node) {
+    const enum disk_fault_kind fault = agents_info_of(s->agents, node).disk_fault.kind;
+    return agents_silent_ms(s->agents, node) > HEARTBEAT_FRESH_MS ||
+           fault == DISK_FAULT_READ_ONLY || fault == DISK_FAULT_HUNG;
+}
+
+/* A primary with a full disk could not make the first copy for another node. */
+static bool must_keep_standby_node(const struct sched *s, const struct standby *b) {
+    const struct standby_facts facts = standby_facts_of(s, b);
+    return may_have_failed(s, b->primary->name) ||
+           (standby_has_copy(b) && facts.primary_disk.kind == DISK_FAULT_FULL);
 }
 
 static void propose_new_standby_node(struct sched *s, const struct standby *b) {
@@ -45,7 +55,7 @@ static void propose_new_standby_node(struct sched *s, const struct standby *b) {
     if (standby_check_primary_volumes(b, NULL) < 0 ||
         swaps_check_none_in_progress(b->state, b->owner->app->name, NULL) < 0)
         return;
-    if (b->row && may_be_dead(s, b->primary->name)) return;
+    if (b->row && must_keep_standby_node(s, b)) return;
     const struct node *n = standby_choose_node(b, NULL);
     if (!n) return;
     ready.swap = snapshots_new_swap_id();
@@ -69,7 +79,7 @@ static bool is_obsolete(const struct sched *sched, const Orlop__Standby *m) {
     if (standbys_is_last_copy(s, m) || standbys_is_swapping(s, m)) return false;
     /* The removal of an app ends when the primary has responded, or is known to be down. */
     if (standbys_primary_status(s, m) == SOURCE_UP &&
-        ((a && a->removing && !leftovers_only(a)) || may_be_dead(sched, m->primary)))
+        ((a && a->removing && !leftovers_only(a)) || may_have_failed(sched, m->primary)))
         return false;
     return !standby_of(state_service(s, m->app, m->service), &b) ||
            standbys_primary_status(s, m) == SOURCE_REPLACED || !b.primary ||
@@ -117,10 +127,31 @@ static void fetch_images(struct sched *s, const struct standby *b, struct standb
 
 /* --- failovers ------------------------------------------------------------------------------- */
 
-bool standby_suspend_copies(struct sched *s, const struct standby *b) {
+static void fence_primary(struct sched *s, const struct standby *b, enum agents_fence_mode mode) {
+    char reason[ERR_TEXT_MAX] = "it has not stopped a container for a failover";
+    const struct disk_fault fault = agents_info_of(s->agents, b->primary->name).disk_fault;
+    if (fault.blocks_stops)
+        snprintf(reason, sizeof reason, "its disk is %s", disk_fault_name(fault.kind));
+    agents_fence(s->agents, b->primary, mode, reason);
+}
+
+static void fence_primary_if_needed(struct sched *s, const struct standby *b) {
+    const struct standby_facts facts = standby_facts_of(s, b);
+    if (!failover_needs_fence(b, &facts, sched_now_ms(s))) return;
+
+    const bool has_begun = standbys_is_swapping(b->state, b->row);
+    fence_primary(s, b, has_begun ? AGENTS_FENCE_DISCONNECTED : AGENTS_FENCE_CONNECTED);
+}
+
+bool standby_prepare_failover(struct sched *s, const struct standby *b, const Orlop__Swap *w) {
     struct standby_tracker *t = standby_tracker_find_or_create(s, b);
     if (t) t->not_before_ms = clock_mono_ms() + SUSPEND_MS;
-    return t && standby_tracker_cancel_copy(t);
+    if (!t || !standby_tracker_cancel_copy(t)) return false;
+
+    /* A failover from a node that is down can finish before the next tick. */
+    if (w->failover->abandons_volumes && !b->primary->up)
+        fence_primary(s, b, AGENTS_FENCE_DISCONNECTED);
+    return true;
 }
 
 static void fail_over_if_due(struct sched *s, const struct standby *b, struct standby_tracker *t) {
@@ -138,7 +169,8 @@ static void fail_over_if_due(struct sched *s, const struct standby *b, struct st
         sched_now_ms(s) - last->since_unix_ms <
             (begin.swap->failover->automatic ? SUSPEND_MS : DRAIN_RETRY_MS))
         return;
-    if (!standby_suspend_copies(s, b) || getrandom(client, sizeof client, 0) != sizeof client)
+    if (!standby_prepare_failover(s, b, begin.swap) ||
+        getrandom(client, sizeof client, 0) != sizeof client)
         return;
     id.client = (ProtobufCBinaryData){sizeof client, client};
     id.number = 1;
@@ -199,6 +231,7 @@ static struct standby_tracker *maintain_standby(struct sched *s, const struct st
     }
     struct standby_tracker *t = standby_tracker_find_or_create(s, b);
     if (t) standby_tracker_record_fence_timeout(t, b);
+    fence_primary_if_needed(s, b);
     if (!t || standbys_is_swapping(b->state, b->row)) {
         standby_tracker_cancel_copy(t);
         return NULL;

@@ -6,7 +6,8 @@
 #include "tracker.h"
 
 void standby_tick(struct sched *s, bool may_plan);
-/* Stops copying B, whose failover is about to be proposed. False: its record may still change, so try again. */
-must_use bool standby_suspend_copies(struct sched *s, const struct standby *b);
+/* Stops copying B, whose failover W is about to be proposed. False: its record may still change, so try again. */
+must_use bool standby_prepare_failover(struct sched *s, const struct standby *b,
+                                       const Orlop__Swap *w);
 
 #endif

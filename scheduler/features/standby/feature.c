@@ -7,6 +7,7 @@
 #include "proto/base/mem.h"
 #include "scheduler/api/write.h"
 #include "scheduler/features/snapshots/api.h"
+#include "scheduler/features/snapshots/leader.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/features/snapshots/state/snaps.h"
 #include "scheduler/problems/limits.h"
@@ -16,6 +17,18 @@ struct requested_failover {
     Orlop__FailoverPlan plan;
     Orlop__SwapBeginRequest begin;
 };
+
+/* For --force, when the plan without loss was refused with WHY. WHY stays if the copy is unusable too. */
+static int plan_with_copy_instead(struct arena *a, struct standby_facts facts,
+                                  struct requested_failover *ret, const struct err *why) {
+    orlop__failover_plan__init(&ret->plan);
+    orlop__swap_begin_request__init(&ret->begin);
+    facts.use_copy = true;
+    struct err ignored = {0};
+    if (failover_plan(a, &ret->standby, &facts, &ret->plan, &ret->begin, &ignored) < 0)
+        return why->code;
+    return (ret->plan.abandon_reason = arena_strdup(a, why->text)) ? 0 : -ENOMEM;
+}
 
 static int plan_requested_failover(struct sched *s, struct arena *a,
                                    const Orlop__FailoverRequest *q, struct requested_failover *ret,
@@ -42,9 +55,16 @@ static int plan_requested_failover(struct sched *s, struct arena *a,
                        q->service);
     if (!standby_of(svc, &ret->standby))
         return err_say(why, -EINVAL, "%s has no standby: add x-orlop.standby to it", svc->name);
-    const struct standby_facts facts = standby_facts_of(s, &ret->standby);
+    struct standby_facts facts = standby_facts_of(s, &ret->standby);
+    facts.use_copy = q->use_copy;
     int r = failover_plan(a, &ret->standby, &facts, &ret->plan, &ret->begin, why);
-    return r < 0 ? err_wrap(why, r, "%s cannot fail over", svc->name) : 0;
+    const bool is_primary_up = m && standbys_primary_status(&s->state, m) == SOURCE_UP;
+    if (r < 0 && q->force && is_primary_up && !snapshots_is_transient(r))
+        r = plan_with_copy_instead(a, facts, ret, why);
+    if (r < 0) return err_wrap(why, r, "%s cannot fail over", svc->name);
+
+    if (q->force && ret->plan.abandons_volumes) ret->begin.swap->failover->forced = true;
+    return 0;
 }
 
 /* Returns the standby status for a FailoverPlan, with its `reason` replaced by a warning about the failover: data would
@@ -58,6 +78,12 @@ static Orlop__StandbyStatus *describe_standby(struct sched *s, struct arena *a,
     /* What has prevented every copy will probably prevent this one too. */
     const bool has_no_copy = !m->copy_unix_ms && str_eq(m->state, "missing");
     const char *flaw = f->plan.lossless && !has_no_copy ? "" : m->reason;
+    char failure[ERR_TEXT_MAX + 32];
+    const struct standby_tracker *t = standby_tracker_find(s, &f->standby);
+    if (!*flaw && t && t->failure.code && !snapshots_is_transient(t->failure.code)) {
+        snprintf(failure, sizeof failure, "the last copy failed: %s", t->failure.text);
+        flaw = failure;
+    }
     if (standby_service_should_run(svc))
         snprintf(text, sizeof text, "%s", flaw);
     else
@@ -87,6 +113,9 @@ static int admit_failover(struct sched *s, const Orlop__FailoverRequest *q,
                        "the volumes of %s are unavailable, so a failover loses the writes since "
                        "the last copy; confirm that with --yes",
                        q->service);
+    if (f->plan.needs_force && !q->force && f->plan.abandons_volumes)
+        return err_say(why, -EBUSY, "node %s may be unable to stop %s; accept that with --force",
+                       f->plan.from, q->service);
     if (f->plan.needs_force && !q->force)
         return err_say(why, -EBUSY,
                        "%s may still be running on its old node: make sure that the machine is "
@@ -95,7 +124,7 @@ static int admit_failover(struct sched *s, const Orlop__FailoverRequest *q,
     if (f->plan.wait_ms && !q->force)
         return err_say(why, -EAGAIN, "the lease of node %s ends in %llu s", f->plan.from,
                        (unsigned long long) (f->plan.wait_ms + 999) / 1000);
-    return standby_suspend_copies(s, &f->standby)
+    return standby_prepare_failover(s, &f->standby, f->begin.swap)
                ? 0
                : err_say(why, -EAGAIN, "a standby copy is being recorded; retry");
 }

@@ -215,10 +215,11 @@ static bool describe_coming_failover(const struct standby *b, const struct stand
         return true;
     }
 
-    const bool is_planned = b->primary && !b->primary->up && !b->primary->returning_idx &&
-                            standby_service_should_run(b->owner) &&
-                            !standbys_is_swapping(b->state, b->row) &&
-                            failover_plan_if_due(&a, b, facts, &unused, &why) >= 0 && unused.swap;
+    const bool is_fenced = facts->primary_disk.blocks_stops;
+    const bool is_planned =
+        b->primary && !b->primary->up && (!b->primary->returning_idx || is_fenced) &&
+        standby_service_should_run(b->owner) && !standbys_is_swapping(b->state, b->row) &&
+        failover_plan_if_due(&a, b, facts, &unused, &why) >= 0 && unused.swap;
     if (!is_planned) return false;
     const int64_t left_ms = failover_fence_timeout_ms(b, NULL) - facts->silent_ms;
     snprintf(ret, ERR_TEXT_MAX,
@@ -273,6 +274,12 @@ static void report_standby_problems(const struct problem_sink *to, const struct 
     if (!b->policy->max_loss_ms && b->row && standbys_is_last_copy(b->state, b->row) &&
         !facts.copy.code)
         automatic.template = "run `orlop failover -p APP SERVICE`";
+    const bool has_failed_disk =
+        failover_disk_has_failed(b, &facts) || facts.primary_disk.blocks_stops;
+    if (has_failed_disk && standby_has_copy(b) && !facts.copy.code &&
+        facts.standby_disk.kind == DISK_FAULT_NONE)
+        automatic.template =
+            "fix the disk of the primary node, or run `orlop failover --force -p APP SERVICE`";
     if (is_due || (health == READY && why.code))
         problem_report(to, automatic, "it cannot fail over automatically: %s",
                        is_due ? blocked.text : why.text);

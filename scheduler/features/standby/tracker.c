@@ -6,6 +6,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/model/upgrade.h"
 #include "scheduler/session/agents.h"
 
 static uint64_t leadership_epoch(const struct sched *s) {
@@ -86,12 +87,22 @@ void standby_tracker_record_fence_timeout(struct standby_tracker *t, const struc
     t->fence_ms = fence_timeout_or_max(b);
 }
 
+/* The previous release reports a busy disk as stalled, and cannot apply the failover that a fault calls for. */
+static void add_disk_faults(const struct sched *s, const struct standby *b,
+                            struct standby_facts *facts) {
+    if (!s->ready || !b->row || !upgrade_is_complete(s->state.rules)) return;
+    facts->primary_disk = agents_info_of(s->agents, b->row->primary).disk_fault;
+    facts->primary_fault_ms = clock_mono_ms() - facts->primary_disk.since_ms;
+    facts->standby_disk = agents_info_of(s->agents, b->row->node).disk_fault;
+}
+
 struct standby_facts standby_facts_of(const struct sched *s, const struct standby *b) {
     const struct standby_tracker *t = standby_tracker_find(s, b);
     struct standby_facts facts = {
         .images = {-EINPROGRESS, "the images on the standby node are being checked"}};
     /* Read the time since the last heartbeat first, so that a delay here can only overestimate the data loss. */
     if (b->primary && s->ready) facts.silent_ms = agents_silent_ms(s->agents, b->primary->name);
+    add_disk_faults(s, b, &facts);
     if (!t) return facts;
     if (standby_tracker_has_lost_copy(t, b)) facts.copy = t->verification.defect;
     if (t->images_hash) facts.images = t->images;

@@ -41,6 +41,43 @@ case_damaged_base() {
     expect_empty "damaged files" files_containing wrong-version "$test_dir/$second/state/swaps"
 }
 
+# fail_over_with_last_change WORD: a planned failover after a write that no copy has. Sets `failover_kib` to what the standby receives.
+fail_over_with_last_change() {
+    local old=$primary before since
+    put "$1"
+    since=$(date +%s%3N)
+    before=$(received_kib "$second")
+    expect_code 0 o node cordon "m$old" # or the next standby's first copy would count too
+    expect_output 0 'no writes were lost' o failover db
+    failover_kib=$(($(received_kib "$second") - before))
+    expect_db "$second" "$1"
+    expect_code 0 o node activate "m$old"
+    await_standby "$since"
+}
+
+case_planned_failover_sends_only_differences() {
+    expect_code 0 o exec -T db dd if=/dev/urandom of=/data/bulk bs=1M count=8
+    await_copy
+    write_shop 1h
+    expect_code 0 o up
+    sum=$(o exec -T db md5sum /data/bulk)
+    fail_over_with_last_change planned
+    [ "$failover_kib" -lt 1024 ] || fail "the standby received $failover_kib KiB"
+    expect "the file" "$sum" "$(o exec -T db md5sum /data/bulk)"
+}
+
+case_planned_failover_survives_a_damaged_copy() {
+    await_standby
+    sum=$(o exec -T db md5sum /data/bulk)
+    for file in "$test_dir/$second"/state/swaps/*/*/new/bulk; do
+        touch -r "$file" stamp && echo damaged | dd of="$file" conv=notrunc status=none && touch -r stamp "$file" || fail "damage $file"
+    done
+    fail_over_with_last_change repaired
+    expect "the file" "$sum" "$(o exec -T db md5sum /data/bulk)"
+    write_shop 1s
+    expect_code 0 o up
+}
+
 # The standby gets a disk for its volumes when the primary is gone, so the failover must move the only copy there.
 case_the_copy_is_exact() {
     await_copy

@@ -72,11 +72,19 @@ static int check_volumes_still_missing(const struct state *s, const Orlop__Stand
     return err_say(why, -EAGAIN, "node %s has its volumes again, or has gone down", f->from);
 }
 
+/* The node may be up or down. As in a restore, the swap stops its containers or waits for their leases. M may be NULL. */
+static int check_copy_unchanged(const struct state *s, const Orlop__Standby *m,
+                                const Orlop__Failover *f, struct err *why) {
+    if (m && m->mod == f->standby_mod && standbys_primary_status(s, m) != SOURCE_REPLACED) return 0;
+    return err_say(why, -EAGAIN, "the standby copy or its volumes have changed");
+}
+
 int standbys_check_primary_still_down(const struct state *s, const Orlop__Swap *w,
                                       struct err *why) {
     if (!standbys_is_promotion(w) || w->back || w->phase > ORLOP__SWAP__PHASE__STOPPING) return 0;
     const Orlop__Standby *m = standby_of_failover(s, w);
     if (w->failover->volumes_missing) return check_volumes_still_missing(s, m, w->failover, why);
+    if (w->failover->abandons_volumes) return check_copy_unchanged(s, m, w->failover, why);
 
     const struct node *n = state_node(s, w->failover->from);
     if (n && n->returning_idx)

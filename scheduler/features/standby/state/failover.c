@@ -2,8 +2,10 @@
 #include "failover.h"
 
 #include <errno.h>
+#include <stdio.h>
 
 #include "proto/model/defaults.h"
+#include "proto/model/upgrade.h"
 #include "scheduler/features/snapshots/state/apply_snap.h"
 #include "scheduler/features/snapshots/state/fence.h"
 #include "scheduler/features/snapshots/state/move.h"
@@ -45,9 +47,20 @@ static bool volumes_are_missing(const struct standby *b) {
     return b->row && standbys_primary_status(b->state, b->row) == SOURCE_MISSING;
 }
 
-/* A container that is still running, on a disk that was detached, can write until the failover has stopped it. */
-static uint64_t loss_with_missing_volumes_ms(const struct standby *b,
-                                             const struct standby_facts *facts) {
+static bool is_primary_up(const struct standby *b) {
+    return b->row && standbys_primary_status(b->state, b->row) == SOURCE_UP;
+}
+
+static bool prevents_move(const struct disk_fault *disk) {
+    return disk->kind != DISK_FAULT_NONE && !disk->allows_move;
+}
+
+bool failover_disk_has_failed(const struct standby *b, const struct standby_facts *facts) {
+    return is_primary_up(b) && prevents_move(&facts->primary_disk);
+}
+
+/* How long a running container can still write after the failover has asked it to stop. */
+static uint64_t longest_stop_ms(const struct standby *b) {
     uint64_t stop_ms = 0;
     list_each_entry (const struct task, t, &b->primary->tasks, node_link) {
         const Orlop__Service *def = t->def->def;
@@ -56,7 +69,7 @@ static uint64_t loss_with_missing_volumes_ms(const struct standby *b,
                                standby_service_uses_group_volume(&b->group, t->spec->app, def);
         if (may_write && grace_ms > stop_ms) stop_ms = grace_ms;
     }
-    return (uint64_t) facts->age_ms + stop_ms;
+    return stop_ms;
 }
 
 /* No copy succeeds without the volumes. So at this age they have been missing for `after`, which allows for a late mount. */
@@ -89,11 +102,73 @@ int failover_check_automatic(const struct standby *b, const struct standby_facts
     const int64_t fence_ms = failover_fence_timeout_ms(b, why);
     if (fence_ms < 0 || standby_check_covers_all_data(b, why) < 0) return -EPERM;
     if (!facts->age_known) return err_say(why, -EPERM, "the age of the copy is unknown");
-    const uint64_t loss_ms = volumes_are_missing(b) ? loss_with_missing_volumes_ms(b, facts)
-                                                    : failover_loss_ms(facts, fence_ms);
+    const bool node_stops_it = (volumes_are_missing(b) || failover_disk_has_failed(b, facts)) &&
+                               !facts->primary_disk.blocks_stops;
+    const uint64_t loss_ms = node_stops_it ? (uint64_t) facts->age_ms + longest_stop_ms(b)
+                                           : failover_loss_ms(facts, fence_ms);
     if (loss_ms <= b->policy->max_loss_ms) return check_previous_swap_allows(b, why);
     return err_say(why, -ETIME, "up to %llu s of writes would be lost, which exceeds `max_loss`",
                    (unsigned long long) (loss_ms + 999) / 1000);
+}
+
+/* --- a primary with a faulty disk ------------------------------------------------------------ */
+
+static int check_standby_disk(const struct standby *b, const struct standby_facts *facts,
+                              struct err *why) {
+    if (facts->standby_disk.kind == DISK_FAULT_NONE) return 0;
+    return err_say(why, -ENOSPC, "the disk of its standby node %s is %s", b->row->node,
+                   disk_fault_name(facts->standby_disk.kind));
+}
+
+/* The lease runs for `after` once it is withheld, and a disk that recovers meanwhile causes no failover. So this only keeps a
+ * brief fault from marking the node down. */
+static bool has_blocked_stops_for_long(const struct standby *b, const struct standby_facts *facts) {
+    const int64_t half_ms = (int64_t) b->policy->after_ms / 2;
+    return facts->primary_disk.blocks_stops &&
+           facts->primary_fault_ms >=
+               (half_ms < DISK_HUNG_PROBLEM_MS ? half_ms : DISK_HUNG_PROBLEM_MS);
+}
+
+/* The node does not report every hung disk: one volume can have its own. */
+static bool is_stop_overdue(const struct standby *b, const Orlop__Swap *w, int64_t now_ms) {
+    enum { STOP_MARGIN_MS = 30000 };
+    return w->failover->abandons_volumes && w->phase == ORLOP__SWAP__PHASE__STOPPING &&
+           now_ms - w->since_unix_ms > (int64_t) longest_stop_ms(b) + STOP_MARGIN_MS;
+}
+
+static bool could_fail_over_automatically(const struct standby *b,
+                                          const struct standby_facts *facts) {
+    return standby_service_should_run(b->owner) && standby_has_copy(b) && !facts->copy.code &&
+           !facts->images.code && standby_check_node(b, b->node, NULL) == 0 &&
+           check_standby_disk(b, facts, NULL) == 0 && failover_check_automatic(b, facts, NULL) == 0;
+}
+
+bool failover_needs_fence(const struct standby *b, const struct standby_facts *facts,
+                          int64_t now_ms) {
+    if (!b->row || !b->primary || !str_eq(b->primary->name, b->row->primary)) return false;
+
+    const Orlop__Swap *w = snaps_find_app_swap(b->state, b->row->app);
+    if (standbys_is_swapping(b->state, b->row) && w->failover && !w->back)
+        return has_blocked_stops_for_long(b, facts) || is_stop_overdue(b, w, now_ms);
+
+    /* Without a failover to follow, the fence would only end a service that may still serve reads. */
+    return has_blocked_stops_for_long(b, facts) && could_fail_over_automatically(b, facts);
+}
+
+/* Returns 1 if the primary, which is up, must give up the service for its disk; 0 if not yet; or why that is blocked. */
+static int check_due_for_disk_fault(const struct standby *b, const struct standby_facts *facts,
+                                    struct err *why) {
+    const struct disk_fault *disk = &facts->primary_disk;
+    if (disk->allows_move && !b->policy->max_loss_ms) return 0;
+    /* Stay quiet about a disk that may only be pausing. */
+    if (disk->blocks_stops && !has_blocked_stops_for_long(b, facts)) return 0;
+
+    int r = disk->allows_move ? 0 : failover_check_automatic(b, facts, why);
+    if (!r) r = check_standby_disk(b, facts, why);
+    if (r < 0) return r;
+
+    /* A node that cannot stop the service is fenced first, and is then down. */
+    return !disk->blocks_stops && facts->primary_fault_ms >= (int64_t) b->policy->after_ms;
 }
 
 /* --- plans ----------------------------------------------------------------------------------- */
@@ -166,12 +241,30 @@ static void set_fence_wait_and_loss(const struct standby *b, const struct standb
     if (f->loss_known) f->loss_ms = failover_loss_ms(facts, fence_ms);
 }
 
+/* A node that is down for its disk keeps reconnecting, which would abort an ordinary promotion. */
+static bool must_abandon_volumes(const struct standby *b, const struct standby_facts *facts,
+                                 enum standby_source source) {
+    return (source == SOURCE_UP || source == SOURCE_DOWN) && upgrade_is_complete(b->state->rules) &&
+           (facts->use_copy || prevents_move(&facts->primary_disk));
+}
+
+static int describe_disk_fault(struct arena *a, const struct standby *b,
+                               const struct standby_facts *facts, Orlop__FailoverPlan *plan) {
+    char text[ERR_TEXT_MAX];
+    if (!prevents_move(&facts->primary_disk)) return 0;
+    snprintf(text, sizeof text, "the disk of node %s is %s", b->row->primary,
+             disk_fault_name(facts->primary_disk.kind));
+    return (plan->abandon_reason = arena_strdup(a, text)) ? 0 : -ENOMEM;
+}
+
 int failover_plan(struct arena *a, const struct standby *b, const struct standby_facts *facts,
                   Orlop__FailoverPlan *ret_plan, Orlop__SwapBeginRequest *ret, struct err *why) {
     const enum standby_source source =
         b->row ? standbys_primary_status(b->state, b->row) : SOURCE_REPLACED;
     if (source == SOURCE_REPLACED)
         return err_say(why, -ENODATA, "it has no standby copy; see `orlop status`");
+    const bool abandons_volumes = must_abandon_volumes(b, facts, source);
+    const bool is_lossless = source == SOURCE_UP && !abandons_volumes;
     int r = swaps_check_none_in_progress(b->state, b->row->app, why);
     if (!r && b->node && !b->node->up)
         r = err_say(why, -EHOSTDOWN,
@@ -180,25 +273,46 @@ int failover_plan(struct arena *a, const struct standby *b, const struct standby
                     b->node->name);
     if (!r) r = standby_check_node(b, b->node, why);
     if (!r)
-        r = source == SOURCE_UP ? plan_lossless_move(a, b, ret, why)
-                                : plan_promotion(a, b, facts, ret, why);
+        r = is_lossless ? plan_lossless_move(a, b, ret, why)
+                        : plan_promotion(a, b, facts, ret, why);
     if (r < 0) return r;
     Orlop__Failover *f = ret->swap->failover = pb_new(a, failover);
-    if (!f || a->exhausted) return err_set(why, -ENOMEM, "failover");
+    if (!f || a->exhausted || describe_disk_fault(a, b, facts, ret_plan) < 0)
+        return err_set(why, -ENOMEM, "failover");
     ret->swap->revision = state_revision(b->owner->app); /* apply checks it, then clears it */
     f->service = b->row->service;
     f->standby_mod = b->row->mod;
     f->from = ret_plan->from = b->row->primary;
     f->to = b->row->node;
     f->copy_unix_ms = b->row->ready->unix_ms;
-    f->loss_known = ret_plan->lossless = source == SOURCE_UP;
+    f->loss_known = ret_plan->lossless = is_lossless;
+    f->abandons_volumes = ret_plan->abandons_volumes = abandons_volumes;
     ret_plan->services = ret->swap->services;
     ret_plan->n_services = ret->swap->n_services;
     if (source == SOURCE_DOWN) set_fence_wait_and_loss(b, facts, ret_plan, f);
+    /* The failover goes on if the node goes down before it has stopped the service. */
+    if (source == SOURCE_UP && abandons_volumes)
+        f->forced = ret_plan->needs_force = failover_fence_timeout_ms(b, NULL) < 0;
     f->volumes_missing = ret_plan->volumes_missing = source == SOURCE_MISSING;
     /* A removed node may still be running, and its tasks are no longer known. */
     if (source == SOURCE_LOST) f->forced = ret_plan->needs_force = !b->primary;
     return apply__check_swap_request(b->state, ret, why);
+}
+
+/* Returns 1, 0 if no failover is due, or why it is blocked. */
+static int check_failover_due(const struct standby *b, const struct standby_facts *facts,
+                              struct err *why) {
+    if (standbys_is_last_copy(b->state, b->row)) {
+        const int r = failover_check_automatic(b, facts, why);
+        return r < 0 ? r : !waits_for_missing_volumes(b, facts);
+    }
+
+    const bool is_draining =
+        b->primary && b->primary->up && b->primary->mode == ORLOP__NODE_MODE__NODE_DRAINING;
+    if (is_draining && !failover_disk_has_failed(b, facts)) return 1;
+
+    const bool has_fault = is_primary_up(b) && facts->primary_disk.kind != DISK_FAULT_NONE;
+    return has_fault ? check_due_for_disk_fault(b, facts, why) : 0;
 }
 
 int failover_plan_if_due(struct arena *a, const struct standby *b,
@@ -207,14 +321,12 @@ int failover_plan_if_due(struct arena *a, const struct standby *b,
     Orlop__FailoverPlan plan = ORLOP__FAILOVER_PLAN__INIT;
     if (!b->row || !standby_service_should_run(b->owner) || standbys_is_swapping(b->state, b->row))
         return 0;
-    const bool down = standbys_is_last_copy(b->state, b->row);
-    if (!down &&
-        !(b->primary && b->primary->up && b->primary->mode == ORLOP__NODE_MODE__NODE_DRAINING))
-        return 0;
-    int r = down ? failover_check_automatic(b, facts, why) : 0;
-    if (!r && waits_for_missing_volumes(b, facts)) return 0;
-    if (!r) r = failover_plan(a, b, facts, &plan, ret, why);
+
+    int r = check_failover_due(b, facts, why);
+    if (r <= 0) return r;
+
+    r = failover_plan(a, b, facts, &plan, ret, why);
     if (r < 0 || ret->swap->failover->forced) return r;
-    ret->swap->failover->automatic = down;
+    ret->swap->failover->automatic = !plan.lossless;
     return 1;
 }

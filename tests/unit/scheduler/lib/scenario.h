@@ -45,7 +45,8 @@
  *   scheduler NODE                  it becomes one, and enforces leases
  *   standby APP SVC    standbys     a copy is made; the records
  *   policies APP                    its services that have a standby or need a lease
- *   failover APP SVC auto|manual|force SILENT-MS [AGE-MS]
+ *   failover APP SVC auto|manual|force SILENT-MS [AGE-MS [DISK FAULT-MS [STANDBY-DISK]]]
+ *                                   a disk is filling, full, read-only or hung
  *   step APP [FAILURE]              nodes have done the phase of its swap, or have failed
  *   backup    restore               the state as it was at the last backup
  *   rules N                         the state version for the following entries. The planner knows only the newest

@@ -53,6 +53,15 @@ static int record_copy(struct scenario *sc, const struct standby *b, struct err 
     return 0;
 }
 
+static struct disk_fault parse_disk_fault(const char *word) {
+    struct disk_report state = {.space = {.bytes = 1 << 30, .free_bytes = 1 << 29}};
+    if (str_eq(word, "filling")) state.space.free_bytes = 50 << 20;
+    if (str_eq(word, "full")) state.space.free_bytes = 0;
+    if (str_eq(word, "hung")) state.stalled_ms = DISK_HUNG_MS;
+    state.read_only = str_eq(word, "read-only");
+    return disk_fault_update((struct disk_fault){0}, &state, &(struct disk_report){0}, 0);
+}
+
 static int fail_over(struct scenario *sc, const struct standby *b, const char **w, size_t n,
                      struct err *why) {
     SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
@@ -61,8 +70,13 @@ static int fail_over(struct scenario *sc, const struct standby *b, const char **
     Orlop__RequestId id;
     const struct standby_facts facts = {.silent_ms = strtoll(w[4], NULL, 10),
                                         .age_known = n > 5,
-                                        .age_ms = n > 5 ? strtoll(w[5], NULL, 10) : 0};
+                                        .age_ms = n > 5 ? strtoll(w[5], NULL, 10) : 0,
+                                        .primary_disk = parse_disk_fault(n > 7 ? w[6] : ""),
+                                        .primary_fault_ms = n > 7 ? strtoll(w[7], NULL, 10) : 0,
+                                        .standby_disk = parse_disk_fault(n > 8 ? w[8] : "")};
     const bool automatic = str_eq(w[3], "auto");
+    if (failover_needs_fence(b, &facts, sc->now_ms))
+        buf_printf(sc->out, "  the primary is fenced\n");
     int r = automatic ? failover_plan_if_due(&a, b, &facts, &begin, why)
                       : failover_plan(&a, b, &facts, &plan, &begin, why);
     if (r < 0) return r;

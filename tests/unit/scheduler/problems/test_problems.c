@@ -113,6 +113,13 @@ static void test_nodes(void **) {
     assert_string_equal(of_disk(5000, 90000), "");
     assert_string_equal(of_disk(500, 0), "n1:node.disk_low n1:node.inodes_full");
     assert_string_equal(of_disk(1, 5000), "n1:node.disk_full n1:node.inodes_low");
+    assert_string_equal(of_node((struct node_facts){.disk_read_only = true}),
+                        "n1:node.disk_read_only");
+    assert_string_equal(of_node((struct node_facts){.volumes_disk_read_only = true}),
+                        "n1:volume.disk_read_only");
+    assert_string_equal(of_node((struct node_facts){.volumes_disk_stalled_ms = 19999}), "");
+    assert_string_equal(of_node((struct node_facts){.volumes_disk_stalled_ms = 20000}),
+                        "n1:volume.disk_stalled");
     assert_string_equal(of_node((struct node_facts){.clock_skew_ms = PROBLEM_SKEW_MS - 1}), "");
     assert_string_equal(of_node((struct node_facts){.clock_skew_ms = INT64_MIN}),
                         "n1:node.clock_skew?");
