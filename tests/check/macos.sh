@@ -17,7 +17,7 @@ clang-tidy-22 --quiet --warnings-as-errors='*' -p "$build" proto/platform/darwin
 client=$build/cli/orlop
 expect_output 0 'ARM64 .* EXECUTE .*NOUNDEFS .*TWOLEVEL .*PIE' llvm-otool-22 -hv "$client"
 expect_output 0 LC_CODE_SIGNATURE llvm-otool-22 -l "$client" # arm64 macOS runs nothing without one
-expect libraries "System crypto jansson nng protobuf-c ssl uv yaml" \
+expect libraries "System crypto iconv jansson nng protobuf-c ssl uv yaml" \
     "$(llvm-otool-22 -L "$client" | sed -n 's|^\t\(.*/\)\?lib\([^./]*\)\..*|\2|p' | sort | xargs)"
 symbols=$(llvm-nm-22 -m --undefined-only "$client")
 expect_empty "symbols that no library defines" grep -v '(from lib' <<<"$symbols"

@@ -9,7 +9,7 @@ set(CMAKE_CXX_COMPILER_FORCED ON) # protobuf-c enables C++, but its library uses
 set(CMAKE_AR llvm-ar-22 CACHE STRING "")
 set(CMAKE_RANLIB llvm-ranlib-22 CACHE STRING "")
 set(CMAKE_INSTALL_NAME_TOOL llvm-install-name-tool-22 CACHE STRING "")
-set(CMAKE_EXE_LINKER_FLAGS_INIT -fuse-ld=lld)
+set(CMAKE_EXE_LINKER_FLAGS_INIT "-fuse-ld=lld -L${CMAKE_CURRENT_LIST_DIR}/macos")
 set(CMAKE_SHARED_LINKER_FLAGS_INIT -fuse-ld=lld)
 # The libraries are outside the SDK, as Homebrew's are.
 set(CMAKE_FIND_ROOT_PATH ${MACOS}/local)
