@@ -135,7 +135,7 @@ const struct problem_def problem_defs[PROBLEM__KINDS] = {
                               "find the sources that are slow in `orlop source ls`"},
     [PROBLEM_FILES_DISPLACED] =
         {"source.files_displaced", PROBLEM_WARNING,
-         "copy what the app still needs from the renamed files, and commit it"},
+         "compare those files with the ones in use, and rename them if they shall replace those"},
     [PROBLEM_SOURCE_REJECTED] =
         {"source.rejected", PROBLEM_WARNING,
          "read `orlop source logs APP` and push a fix, or retry with `orlop "

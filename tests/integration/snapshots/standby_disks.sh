@@ -72,6 +72,29 @@ case_emptied_volume_does_not_block_the_next_standby() {
     expect_db "$old" emptied
 }
 
+case_disk_returns_after_the_failover() {
+    deploy 2s last
+    local old=$primary volumes=$test_dir/$primary/state/volumes
+    machine_kill "$old"
+    echo unsent >"$volumes/shop_data/_data/word"
+    expect_code 0 mkdir "$volumes/.away"
+    expect_code 0 mv "$volumes"/shop_{data,wal} "$volumes/.away"
+    machine_boot "$old"
+    eventually '^volume.missing$' problems
+    expect_output 0 'may be lost' o failover --yes db
+    await_copy
+    expect "the new standby" "$old" "$second"
+
+    expect_code 0 mv "$volumes"/.away/shop_{data,wal} "$volumes"
+    eventually '^2$' eval 'o snapshot ls -q | grep -c failover'
+    eventually '^0$' eval 'o data ls | grep -c diverged'
+    expect_output 0 'no writes were lost' o failover db
+    expect_db "$old" last
+    # shellcheck disable=SC2046 # one word for each snapshot
+    expect_code 0 o snapshot rm $(o snapshot ls -q | grep failover)
+    rmdir "$volumes/.away"
+}
+
 case_deleted_copy_is_noticed() {
     deploy 2s deleted
     write_shop 1h
