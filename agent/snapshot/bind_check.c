@@ -121,12 +121,35 @@ int bind_check_still_mounted(const struct paths *p, const char *path, struct err
 }
 
 struct mounts_below {
-    const char *dir;
+    const Orlop__CaptureRequest *request;
+    const char *path, *dir; /* as in the request, and canonical */
     char names[80];
     size_t unnamed;
+    bool has_data;
 };
 
-static void append_nested_mount_name(const struct mountinfo *m, void *ctx) {
+/* An unknown type counts as a disk, so that a backup is never complete by mistake. */
+static bool is_disk_file_system(const char *type) {
+    static const char *const others[] = {"9p",          "autofs",     "ceph",     "cgroup2",
+                                         "cifs",        "devpts",     "devtmpfs", "fuse.glusterfs",
+                                         "fuse.rclone", "fuse.sshfs", "mqueue",   "nfs",
+                                         "nfs4",        "nsfs",       "overlay",  "proc",
+                                         "ramfs",       "smb3",       "sysfs",    "tmpfs"};
+    for (size_t i = 0; i < array_len(others); i++)
+        if (str_eq(type, others[i])) return false;
+    return true;
+}
+
+/* NAME is relative to B's path. An exclusion of that whole path is another service's, or it would not be captured. */
+static bool is_excluded_mount(const struct mounts_below *b, const char *name) {
+    for (size_t i = 0; i < b->request->n_excluded_paths; i++) {
+        const char *excluded = subpath_of(b->request->excluded_paths[i], b->path);
+        if (excluded && subpath_of(name, excluded)) return true;
+    }
+    return false;
+}
+
+static void add_nested_mount(const struct mountinfo *m, void *ctx) {
     struct mounts_below *b = ctx;
     const char *name = subpath_of(m->point, b->dir);
     size_t len = strlen(b->names);
@@ -135,17 +158,23 @@ static void append_nested_mount_name(const struct mountinfo *m, void *ctx) {
         b->unnamed++;
     else
         snprintf(b->names + len, sizeof b->names - len, "%s%s", len ? ", " : "", name);
+
+    if (!is_disk_file_system(m->type) || is_excluded_mount(b, name)) return;
+    const bool is_read_only = access(m->point, W_OK) < 0 && errno == EROFS;
+    b->has_data |= !is_read_only;
 }
 
-int bind_describe_nested_mounts(const char *dir, char ret[static BIND_OMISSION_MAX],
-                                struct err *err) {
-    struct mounts_below b = {.dir = dir};
+int bind_describe_nested_mounts(const Orlop__CaptureRequest *q, const char *path, const char *dir,
+                                Orlop__CapturedTree *ret, struct err *err) {
+    struct mounts_below b = {.request = q, .path = path, .dir = dir};
     char more[32] = "";
-    int r = mountinfo_each("/proc/self/mountinfo", append_nested_mount_name, &b);
+    int r = mountinfo_each("/proc/self/mountinfo", add_nested_mount, &b);
     if (r < 0) return err_set(err, r, "cannot list the mount points");
     if (b.unnamed) snprintf(more, sizeof more, " and %zu more", b.unnamed);
     str_make_printable(b.names, "");
     if (*b.names)
-        snprintf(ret, BIND_OMISSION_MAX, "the file system mounted at %s%s", b.names, more);
+        snprintf(str_writable(ret->omission), BIND_OMISSION_MAX, "the file system mounted at %s%s",
+                 b.names, more);
+    ret->lacks_data = b.has_data;
     return 0;
 }

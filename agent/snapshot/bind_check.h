@@ -4,6 +4,7 @@
 #define ORLOP_AGENT_SNAPSHOT_BIND_CHECK_H
 
 #include "agent/core/core.h"
+#include "snapshot_api.pb-c.h"
 
 enum { BIND_OMISSION_MAX = 140 };
 
@@ -18,8 +19,9 @@ must_use int bind_check_not_moved(const struct bind_writer *writers, const char 
 /* Records the mount point of the canonical PATH, which need not exist. -ENODATA if a recorded one at or above PATH is no longer mounted: a
  * complete backup of the directory that it covered would let the last copy of the disk's data expire. [pool] */
 must_use int bind_check_still_mounted(const struct paths *p, const char *path, struct err *err);
-/* Describes the mounts below the canonical path DIR, or leaves RET alone if there are none. [pool] */
-must_use int bind_describe_nested_mounts(const char *dir, char ret[static BIND_OMISSION_MAX],
+/* Describes the mounts below the canonical path DIR, which is that of PATH in Q, in RET's `omission` and `lacks_data`. [pool] */
+must_use int bind_describe_nested_mounts(const Orlop__CaptureRequest *q, const char *path,
+                                         const char *dir, Orlop__CapturedTree *ret,
                                          struct err *err);
 
 #endif

@@ -15,6 +15,7 @@
 #include "agent/snapshot/disk_check.h"
 #include "proto/base/fd.h"
 #include "proto/base/subpath.h"
+#include "proto/model/data_mount.h"
 #include "proto/model/microvm.h"
 #include "proto/model/snapshot_names.h"
 #include "proto/platform/sys.h"
@@ -42,12 +43,20 @@ static void read_volume_creation_record(struct arena *a, const char *dir,
     ret->len = protobuf_c_message_pack(&m.base, ret->data);
 }
 
+static bool volume_is_in_host_path(const char *dir) {
+    const Orlop__VolumeCreateRequest *made = NULL;
+    SCOPED_ARENA(scratch, VOLUMES_MADE_BUDGET);
+    if (volumes_made(AT_FDCWD, dir, &scratch, &made) < 0) return true; /* unknown */
+    return made && data_mount_bound_path(made->options, made->n_options);
+}
+
 static int open_volume(struct snap_sources *s, struct arena *a, const struct paths *paths, size_t i,
                        struct err *err) {
     char dir[SNAPDIR_PATH_MAX], path[SNAPDIR_PATH_MAX + 8];
     Orlop__CapturedTree *result = s->results[i];
     result->elsewhere = snapdir_volume_has_driver_opts(
         snapdir_volume_path(paths, s->request->places[i]->place->volume, dir));
+    result->lacks_data = result->elsewhere && volume_is_in_host_path(dir);
     snprintf(path, sizeof path, "%s/disk", dir);
     result->machine = access(path, F_OK) == 0;
     snprintf(path, sizeof path, "%s%s", dir, result->machine ? "" : "/_data");
@@ -125,6 +134,10 @@ static bool path_exceeds_size(const char *path, const struct stat *st, uint64_t 
     return dir >= 0 && quota_measure(dir, &bytes, &files) == 0 && bytes > max_bytes;
 }
 
+static bool can_hold_data(const struct stat *st) {
+    return S_ISDIR(st->st_mode) || S_ISREG(st->st_mode);
+}
+
 static bool needs_disk_identity_check(const Orlop__CaptureRequest *q) {
     return q->for_backup || q->scheduled;
 }
@@ -139,6 +152,7 @@ static int open_bind(struct snap_sources *s, const struct paths *paths, size_t i
     if (r < 0) return r;
     if (!str_eq(outer, path)) {
         result->elsewhere = !is_included_in_outer_capture(outer, path);
+        result->lacks_data = result->elsewhere && stat(path, &st) == 0 && can_hold_data(&st);
         return 0;
     }
     if (!realpath(path, real) || stat(real, &st) < 0) {
@@ -149,8 +163,8 @@ static int open_bind(struct snap_sources *s, const struct paths *paths, size_t i
         /* A backup keeps its previous copy instead. */
         return s->request->scheduled ? bind_check_still_mounted(paths, path, err) : 0;
     }
-    result->elsewhere = (!S_ISDIR(st.st_mode) && !S_ISREG(st.st_mode)) ||
-                        snapdir_path_contains_state_dir(paths, real);
+    result->lacks_data = snapdir_path_contains_state_dir(paths, real);
+    result->elsewhere = result->lacks_data || !can_hold_data(&st);
     if (result->elsewhere) return 0;
     if (needs_disk_identity_check(s->request) && !s->request->places[i]->place->project_file)
         r = bind_check_still_mounted(paths, real, err);
@@ -163,7 +177,7 @@ static int open_bind(struct snap_sources *s, const struct paths *paths, size_t i
         return 0;
     }
     if (S_ISDIR(st.st_mode)) {
-        r = bind_describe_nested_mounts(real, str_writable(result->omission), err);
+        r = bind_describe_nested_mounts(s->request, path, real, result, err);
         return r < 0 ? r : add_directory(s, i, real, NULL, err);
     }
     char *name = strrchr(real, '/') + 1;

@@ -66,12 +66,17 @@ static void end_row(struct walk *w) {
     fprintf(w->out, "%s |\n", w->row->why);
 }
 
+/* Orlop's own keys are shown relative to the service. */
+static const char *path_in_service(const char *path) {
+    const char *in_mount = strstr(path, "volumes[].x-orlop");
+    return in_mount ? in_mount : strstr(path, "x-orlop");
+}
+
 /* Neighbours that read the same share a row. */
 static void add_key(struct walk *w, const struct cf_key *k, const char *path) {
     bool same = w->row && !w->row->done && !k->done && str_eq(w->row->why, k->why);
     if (!same) end_row(w);
-    fprintf(w->out, "%s`%s`", same ? ", " : "| ",
-            w->section == OWN ? strstr(path, "x-orlop") : path);
+    fprintf(w->out, "%s`%s`", same ? ", " : "| ", w->section == OWN ? path_in_service(path) : path);
     w->row = k;
 }
 

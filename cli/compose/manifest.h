@@ -60,6 +60,8 @@ void cf_m_deploy(struct cf_manifest *m, Orlop__Service *s, const struct cf_node 
 char *cf_m_schedule(struct cf_manifest *m, const struct cf_node *text);
 /* Loads the time zone NAME. */
 Orlop__Zone *cf_m_zone(struct cf_manifest *m, const struct cf_node *name); /* NULL: UTC */
+void cf_m_mount_backup(struct cf_manifest *m, Orlop__Service *s, const Orlop__Mount *mount,
+                       const struct cf_node *v);
 void cf_m_snapshot(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
 /* Call after cf_m_deploy: it changes the number of replicas. */
 void cf_m_schedule_and_autoscale(struct cf_manifest *m, Orlop__Service *s,

@@ -123,6 +123,7 @@ static void add_volume(struct cf_manifest *m, Orlop__Service *s, const struct cf
     Orlop__Mount *mount = new_mount(m, s, v, cf_get_str(v, "target"));
     mount->read_only = cf_get_bool(v, "read_only");
     kinds[k].read(m, mount, v);
+    cf_m_mount_backup(m, s, mount, v);
     if (mount->kind == ORLOP__MOUNT__KIND__BIND) note_relative_bind(m->c, s->name, v);
 }
 

@@ -66,6 +66,20 @@ static void record_project_directory(struct cf_manifest *m, Orlop__Service *s) {
         get_or_create_policy(m, s)->project_directory = cf_m_text(m, c->directory);
 }
 
+void cf_m_mount_backup(struct cf_manifest *m, Orlop__Service *s, const Orlop__Mount *mount,
+                       const struct cf_node *v) {
+    const struct cf_node *own = cf_get(v, "x-orlop"), *backup = cf_get(own, "backup");
+    if (!backup || cf_get_bool(own, "backup")) return;
+
+    const bool is_named_volume = mount->kind == ORLOP__MOUNT__KIND__VOLUME && *mount->source;
+    if (!is_named_volume && mount->kind != ORLOP__MOUNT__KIND__BIND) {
+        cf_issue(m->c, backup, "value", "only a named volume or a bind mount can have this key");
+        return;
+    }
+    Orlop__SnapshotPolicy *p = get_or_create_policy(m, s);
+    CF_M_ADD(m, p->no_backup_mounts, p->n_no_backup_mounts, mount->target);
+}
+
 void cf_m_snapshot(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service) {
     const struct cf_node *own = cf_get(service, "x-orlop"), *x = cf_get(own, "snapshot");
     const struct cf_node *text = cf_get(x, "schedule"), *keep = cf_get(x, "keep"),

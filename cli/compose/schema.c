@@ -69,6 +69,7 @@ static const struct cf_key volume_keys[] = {
     {"volume", OBJECT(mount_volume_table), DOES},
     {"tmpfs", OBJECT(tmpfs_table), DOES},
     {"image", OBJECT(mount_image_table), DOES},
+    {"x-orlop", OBJECT(cf_orlop_mount_table), DOES},
 };
 static const struct cf_table volume_table = {KEYS(volume_keys)};
 static const struct cf_key i_volume = {"", .type = &t_text_object, .table = &volume_table};

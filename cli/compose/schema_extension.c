@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The keys of a service's x-orlop. */
+/* The keys of x-orlop, in a service and in its mounts. */
 #include "proto/model/limits.h"
 #include "proto/model/value.h"
 #include "schema_types.h"
@@ -56,7 +56,7 @@ static const struct cf_key snapshot_keys[] = {
     {"copies", LIST, .identity = cf_id_text, DOES,
      .why = "where to copy snapshots: node names, or `s3:SECRET`"},
     {"binds", LIST, .identity = cf_id_text, .flags = CF_HOSTPATH, DOES,
-     .why = "host paths whose bind mounts all snapshots and backups include"},
+     .why = "host paths to save although they are read-only or belong to the system"},
     {"verify", TEXT, .flags = CF_KEEP, DOES,
      .why = "schedule of test restores of the app's newest backup, or else snapshot"},
 };
@@ -178,8 +178,8 @@ static const struct cf_key orlop_keys[] = {
     {"standby", .type = &t_standby, .table = &standby_table, DOES,
      .why = "keeps a copy of the volumes on a second node: an interval, or the long syntax"},
     {"backup", BOOL, .flags = CF_KEEP, DOES,
-     .why = "`false` excludes the service's data from cluster backups, and from the snapshot of "
-            "removed containers"},
+     .why = "`false` excludes the service's data from cluster backups and from the snapshot of "
+            "removed containers, and its bind mounts from all snapshots"},
     {"disposable", BOOL, DOES,
      .why = "`true`: the anonymous volumes never pin a container to its node, and are deleted "
             "without a snapshot"},
@@ -199,3 +199,10 @@ static const struct cf_key orlop_keys[] = {
      .why = "`stop`: stop when no scheduler is reachable, so that a replica never runs twice"},
 };
 const struct cf_table cf_orlop_table = {KEYS(orlop_keys), .closed = true};
+
+static const struct cf_key orlop_mount_keys[] = {
+    {"backup", BOOL, .flags = CF_KEEP, DOES,
+     .why = "`false` excludes this named volume from backups, or this bind mount from backups and "
+            "snapshots"},
+};
+const struct cf_table cf_orlop_mount_table = {KEYS(orlop_mount_keys), .closed = true};

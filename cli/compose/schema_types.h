@@ -111,6 +111,6 @@ static const struct cf_key i_text = {"", TEXT};
 static const struct cf_key i_scalar = {"", .type = &t_scalar};
 static const struct cf_key i_text_or_number = {"", .type = &t_text_number};
 
-extern const struct cf_table cf_orlop_table;
+extern const struct cf_table cf_orlop_table, cf_orlop_mount_table;
 
 #endif

@@ -24,6 +24,15 @@ const Orlop__Volume *data_mount_volume(const Orlop__App *app, const Orlop__Mount
     return NULL;
 }
 
+const char *data_mount_bound_path(Orlop__KeyValue *const *options, size_t n) {
+    const char *type = "", *device = NULL;
+    for (size_t i = 0; i < n; i++) {
+        if (str_eq(options[i]->key, "type")) type = options[i]->value;
+        if (str_eq(options[i]->key, "device")) device = options[i]->value;
+    }
+    return !*type || str_eq(type, "none") ? device : NULL;
+}
+
 struct location {
     const Orlop__Mount *mount;
     const char *name, *device;

@@ -11,6 +11,8 @@ bool data_mount_holds_data(const Orlop__Service *def, const Orlop__Mount *m);
 Orlop__Mount *data_mount_at(const Orlop__Service *def, const char *path);
 /* NULL unless M, a mount in APP, is a named volume. */
 const Orlop__Volume *data_mount_volume(const Orlop__App *app, const Orlop__Mount *m);
+/* The host path that a volume's N driver OPTIONS bind-mount, or NULL. */
+const char *data_mount_bound_path(Orlop__KeyValue *const *options, size_t n);
 /* The volume's name without its tenant, or the host path. An anonymous volume is named by its target. */
 const char *data_mount_name(const Orlop__App *app, const Orlop__Mount *m);
 

@@ -50,12 +50,17 @@ static int check_copy_targets(const struct check_refs *refs, const Orlop__Snapsh
     return 0;
 }
 
+enum { NO_BACKUP_MOUNTS_MAX = 64 };
+
 static int check_binds_and_verify_schedule(const struct check_refs *refs,
                                            const Orlop__SnapshotPolicy *p, struct err *err) {
     struct schedule when;
     for (size_t i = 0; i < p->n_binds; i++)
         if (!check_is_abs_path(p->binds[i]))
             return err_say(err, -EINVAL, "snapshot.binds must have absolute paths");
+    if (p->n_no_backup_mounts > NO_BACKUP_MOUNTS_MAX)
+        return err_say(err, -EINVAL, "at most %d mounts can have `backup: false`",
+                       NO_BACKUP_MOUNTS_MAX);
     if (!*p->verify) return 0;
     if (*refs->app->tenant)
         return err_say(err, -EINVAL, "tenant %s must not have snapshot.verify", refs->app->tenant);

@@ -4,7 +4,6 @@
 #include <errno.h>
 
 #include "describe.h"
-#include "scheduler/core/feature.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/state/data/data_inventory.h"
 #include "scheduler/state/data/data_unsaved.h"
@@ -105,10 +104,4 @@ void rollout_list_consequences(const struct app *app, struct consequences *list)
         report_skipped_canary(svc, list);
     }
     report_network_downtime(app, list);
-
-    feature_each (f, warn_of_revision) {
-        const char *text = f->warn_of_revision(app, list->arena);
-        if (text)
-            consequence_add(list, CONSEQUENCE_NOTICE, tenant_bare(app->name), NULL, "%s", text);
-    }
 }

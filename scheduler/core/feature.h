@@ -66,8 +66,6 @@ struct feature {
     /* May modify the services of APP before it is proposed, with memory from A. */
     int (*prepare_app)(const struct state *s, const Orlop__App *app, struct arena *a,
                        struct err *why);
-    /* A warning for the client that has just written a new revision of APP, allocated in A; or NULL. */
-    char *(*warn_of_revision)(const struct app *app, struct arena *a);
 
     /* Status; 0 or -ENOMEM. SERVICE_STATUS may append one note. SERVICE_PROGRESS follows it in
      * APP_STATUS, on which `up` waits. */

@@ -123,6 +123,7 @@ enum {
     RULES_SURVIVOR_RESTARTS = 10, /* a container that outlived its replacement keeps its files */
 
     RULES_AWAITED_LOSSES = 11, /* a service waits for data that was lost with a node */
+    RULES_ALL_HOST_PATHS = 11, /* backups include writable host paths outside the project directory */
     RULES_SHARED_START_FIRST = 11, /* `order: start-first` also holds for a service with writable mounts */
 };
 /* clang-format on */

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "backup_commands.h"
+#include "backup_plan.h"
 #include "backup_request.h"
 #include "cli/client/node_programs.h"
 #include "cli/client/open.h"
@@ -26,8 +27,9 @@ static const struct usage setup_usage = {
                 "orlop backup setup --schedule @hourly --keep-last 24",
     .max = 1};
 static const struct usage run_usage = {
-    .line = "backup run",
-    .summary = "Back up the cluster now, then delete expired backups. Ctrl-C cancels the backup."};
+    .line = "backup run [OPTIONS]",
+    .summary = "Show the sizes of the data, back up the cluster now, then delete expired backups.\n"
+               "Ctrl-C cancels the backup."};
 static const struct usage status_usage = {
     .line = "backup status [OPTIONS]",
     .summary = "Show the backup settings, the last result, and the data that is not covered."};
@@ -169,7 +171,8 @@ static int send_setup(struct cli *cli, Orlop__BackupSettings *settings, bool for
     if (r) return r;
     default_unset_retention_fields(settings->retention, status->retention);
     node_programs_warn_backups(c);
-    r = backup_request(c, ORLOP__BACKUP_METHOD__BACKUP_SETUP, &q.base, NULL);
+    if (settings->repository) r = backup_plan_print(c);
+    if (!r) r = backup_request(c, ORLOP__BACKUP_METHOD__BACKUP_SETUP, &q.base, NULL);
     if (!r) r = get_status(c, a, &status);
     if (r) return r;
     print_status(status);
@@ -212,23 +215,26 @@ static int backup_setup(struct cli *cli, int argc, char **argv) {
 
 /* --- the other subcommands ------------------------------------------------------------------- */
 
-static int run_command_without_options(struct cli *cli, const struct usage *u, uint32_t method,
-                                       int argc, char **argv) {
+static int backup_run(struct cli *cli, int argc, char **argv) {
+    bool dry_run = false;
+    const struct opt opts[] = {{0, "dry-run", NULL, OPT_FLAG, &dry_run, "only show the sizes"},
+                               {0}};
     auto_args struct args args = {0};
     auto_client struct client *c = NULL;
-    int r = args_parse(cli, u, NULL, false, argc, argv, &args);
+    int r = args_parse(cli, &run_usage, opts, false, argc, argv, &args);
     if (!r) r = client_open(cli, &c);
-    return r ? args_exit(r) : backup_request(c, method, &no_request.base, NULL);
-}
-
-static int backup_run(struct cli *cli, int argc, char **argv) {
-    return run_command_without_options(cli, &run_usage, ORLOP__BACKUP_METHOD__BACKUP_RUN, argc,
-                                       argv);
+    if (!r) r = backup_plan_print(c);
+    if (r || dry_run) return args_exit(r);
+    return backup_request(c, ORLOP__BACKUP_METHOD__BACKUP_RUN, &no_request.base, NULL);
 }
 
 static int backup_disable(struct cli *cli, int argc, char **argv) {
-    return run_command_without_options(cli, &disable_usage, ORLOP__BACKUP_METHOD__BACKUP_DISABLE,
-                                       argc, argv);
+    auto_args struct args args = {0};
+    auto_client struct client *c = NULL;
+    int r = args_parse(cli, &disable_usage, NULL, false, argc, argv, &args);
+    if (!r) r = client_open(cli, &c);
+    if (r) return args_exit(r);
+    return backup_request(c, ORLOP__BACKUP_METHOD__BACKUP_DISABLE, &no_request.base, NULL);
 }
 
 static int backup_passphrase(struct cli *cli, int argc, char **argv) {

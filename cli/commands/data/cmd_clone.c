@@ -67,7 +67,7 @@ int cmd_clone(struct cli *cli, int argc, char **argv) {
          "clone the app in this cluster backup, or in the 'latest'"},
         {0, "from", "NUMBER", OPT_TEXT, &backup, NULL},
         {0, "binds", NULL, OPT_FLAG, &binds,
-         "copy the project's writable bind mounts into volumes"},
+         "also copy the project's bind mounts that have backup: false"},
         {0, "node", "NODE", OPT_TEXT, &node,
          "run the clone on this node (default: the original's nodes)"},
         {'d', "detach", NULL, OPT_FLAG, &detach, "return once the operation has started"},

@@ -55,7 +55,7 @@ static int snapshot_create(struct cli *cli, int argc, char **argv) {
     const struct opt opts[] = {
         {0, "name", "NAME", OPT_TEXT, &name, "snapshot name (default: the app name and the time)"},
         {0, "binds", NULL, OPT_FLAG, &binds,
-         "include writable bind mounts below the project directory"},
+         "include the project's bind mounts that have backup: false"},
         {0, "memory", NULL, OPT_FLAG, &memory,
          "include memory, so that processes resume after a restore"},
         {0}};

@@ -285,7 +285,7 @@ static int run_create_or_update(struct cli *cli, const struct usage *u, bool cre
         {0, "sandbox-templates", "N", OPT_TEXT, &w.sandbox_templates,
          "maximum number of their templates and snapshots (default 256)"},
         {0, "keep-sandboxes", "yes|no", OPT_TEXT, &w.keep_sandboxes,
-         "give paused sandboxes a second copy, and back them up (default no)"},
+         "give paused sandboxes a second copy (default no)"},
         {0, "paused-ttl", "TIME", OPT_TEXT, &w.paused_ttl,
          "delete sandboxes that are paused this long, also existing ones; or never"},
         {0, "requests", "N", OPT_TEXT, &w.requests,

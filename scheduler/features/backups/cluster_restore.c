@@ -22,6 +22,7 @@
 #include "scheduler/session/agents.h"
 #include "scheduler/state/rules.h"
 #include "state/restore_plan.h"
+#include "state/shared_paths.h"
 
 enum { RESTORE_POLL_MS = 100, RESTORE_RELEASE_MS = 5000, RESTORE_RETRY_MS = 600000 };
 enum { RESTORE_QUOTA_MS = 120000 };
@@ -194,6 +195,7 @@ static int begin_rollback(struct operation *op, const Orlop__Snap *snap) {
     int r = rollback_plan_with(&a, s, snap, &options, &begin, &op->err);
     if (r >= 0 && !overwrite) r = plan_snapshot_of_old_volumes(op, &a, begin.swap);
     if (r < 0) return r;
+    if (!overwrite) shared_paths_keep_restored(s, backup_of(op)->catalog, begin.swap);
     begin.request = next_request_id(x);
     begin.manifest = NULL; /* the restored state has the app, in the same or a newer revision */
     begin.swap->id = x->swap_id =
@@ -313,6 +315,7 @@ static int restore_apps(struct operation *op) {
         return err_say(&op->err, -EBADMSG,
                        "the backup's state cannot be used; nothing was changed");
     use_node_key_of(op, state->settings->repository);
+    shared_paths_order_apps(backup_of(op)->catalog);
     orlop__request_id__init(&x->request_id);
     x->request_id.client = (ProtobufCBinaryData){sizeof x->client_id, x->client_id};
     if (getrandom(x->client_id, sizeof x->client_id, 0) < 0)

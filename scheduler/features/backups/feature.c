@@ -128,6 +128,5 @@ const struct feature backups_feature = {
     .start = init_backups_feature,
     .fini = backups_drop_cached_catalog,
     .tick = tick_backups,
-    .warn_of_revision = coverage_warn_of_new_host_path,
     .cluster_problems = report_backup_problems,
 };

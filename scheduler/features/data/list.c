@@ -235,10 +235,7 @@ static void add_paused_sandbox(struct data_listing *x, const Orlop__Sandbox *san
     m->kind = "sandbox";
     m->state = saved == 0 ? "paused" : saved == -EHOSTDOWN ? "node down" : "lost";
     m->backup_known = m->size_known = true;
-    if (!sandbox_tenant_keeps_files(s, sandbox->tenant))
-        m->excluded = "its tenant has no --keep-sandboxes";
-    else if (snap)
-        set_backup_of_sandbox(s, snap, m);
+    if (snap) set_backup_of_sandbox(s, snap, m);
     for (size_t i = 0; snap && i < snap->n_parts; i++) {
         const Orlop__SnapPart *p = snap->parts[i];
         m->size_bytes += p->bytes;

@@ -42,7 +42,7 @@ static bool must_leave_draining_node(const struct state *s, const Orlop__Snap *m
 
 /* A node that is down keeps its copy until it is removed, so a reboot moves no data. */
 static bool lacks_second_copy(const struct state *s, const Orlop__Snap *m) {
-    return sandbox_count_copies(s, m) < KEPT_COPIES && sandbox_snapshot_is_kept(s, m) &&
+    return sandbox_count_copies(s, m) < KEPT_COPIES && sandbox_snapshot_needs_copy(s, m) &&
            snap_live_node_with_all_parts(s, m);
 }
 

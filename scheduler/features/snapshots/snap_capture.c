@@ -15,6 +15,7 @@
 #include "tree_transfer.h"
 
 enum { CAPTURE_RESPONSE_BYTES = 4 << 20 };
+#define BIND_UNREACHABLE "Orlop's state, or a link or disk in another bind mount"
 
 struct capture_leg {
     struct snap_capture *capture;
@@ -105,6 +106,8 @@ static int add_captured_tree(const struct capture_leg *leg, Orlop__SnapPlace *pl
     /* An omission note makes a move fail, and a path that does not exist need not be moved. */
     if (*tree->omission && *place->path && (*tree->tree || !leg->capture->to))
         selection_note_omission(c, "host path %.100s: %s", place->path, tree->omission);
+    if (tree->lacks_data)
+        selection_mark_unsaved(c, place, tree->elsewhere ? BIND_UNREACHABLE : tree->omission);
     if (!*tree->tree && snap_is_memory(place))
         selection_note_omission(c, "%s, which was not running",
                                 snap_describe_place(c->snap.app, place, name));

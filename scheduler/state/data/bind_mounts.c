@@ -3,9 +3,32 @@
 
 #include "proto/base/subpath.h"
 #include "proto/model/docker_socket.h"
+#include "system_paths.h"
 
 bool binds_is_host_path(const Orlop__Service *def, const Orlop__Mount *m) {
     return m->kind == ORLOP__MOUNT__KIND__BIND && !m->is_socket && !docker_socket_is(def, m);
+}
+
+bool binds_is_app_path(const Orlop__Service *def, const Orlop__Mount *m) {
+    return binds_is_host_path(def, m) && !system_paths_contain(m->source);
+}
+
+bool binds_writes_data_at(const Orlop__Service *def, const char *path) {
+    for (size_t i = 0; i < def->n_mounts; i++) {
+        const Orlop__Mount *m = def->mounts[i];
+        const bool overlaps = subpath_of(m->source, path) || subpath_of(path, m->source);
+        if (overlaps && !m->read_only && binds_is_app_path(def, m)) return true;
+    }
+    return false;
+}
+
+bool binds_uses_data_of(const Orlop__Service *def, const Orlop__App *app) {
+    for (size_t i = 0; i < def->n_mounts; i++) {
+        if (!binds_is_app_path(def, def->mounts[i])) continue;
+        for (size_t k = 0; k < app->n_services; k++)
+            if (binds_writes_data_at(app->services[k], def->mounts[i]->source)) return true;
+    }
+    return false;
 }
 
 bool binds_is_in_snapshot_policy(const Orlop__Service *def, const Orlop__Mount *m) {
@@ -52,6 +75,8 @@ bool binds_contain_data(const Orlop__App *app, const char *path) {
 bool binds_is_backed_up(const struct app *a, const Orlop__Service *def, const Orlop__Mount *m) {
     if (a->owner.set || !subpath_is_clean_absolute(m->source)) return false;
     if (binds_is_in_snapshot_policy(def, m)) return true;
+    if (a->state->rules >= RULES_ALL_HOST_PATHS && !m->read_only && binds_is_app_path(def, m))
+        return true;
     /* A node captures nested paths with the outermost one, whose size limit must not apply to data. */
     return binds_is_in_project(a, def, m) &&
            (!m->read_only || !binds_contain_data(a->spec->app, m->source));

@@ -12,6 +12,7 @@
 #include "scheduler/state/previews.h"
 #include "scheduler/state/rows.h"
 #include "scheduler/state/rules.h"
+#include "system_paths.h"
 #include "volname.h"
 #include "volume_users.h"
 
@@ -19,6 +20,7 @@ static const char opted_out[] = "its service has `backup: false`",
                   shared_volume[] = "several apps use it",
                   stored_elsewhere[] = "driver_opts stores it elsewhere",
                   outside_project[] = "it is outside the project directory",
+                  system_path[] = "it belongs to the node's system",
                   diverged_copy[] = "it is a diverged copy",
                   removed_container[] = "its container was removed",
                   preview_data[] = "it belongs to a preview",
@@ -129,9 +131,9 @@ static void set_service_from_mounts(Orlop__DataEntry *e, const struct spec *p,
         if (!v || !volname_expands_to(p, v, e->name)) continue;
         e->service = def->name;
         e->per_node |= spec_is_global(found);
-        e->excluded = v->n_options                ? stored_elsewhere
-                      : data_has_backups_off(def) ? opted_out
-                                                  : no_text;
+        e->excluded = v->n_options                                      ? stored_elsewhere
+                      : data_mount_has_backups_off(def, def->mounts[k]) ? opted_out
+                                                                        : no_text;
     }
 }
 
@@ -269,7 +271,11 @@ static void collect_binds(struct collector *c, const struct service *svc,
         Orlop__DataEntry e = entry_of_service(svc, def, n);
         e.kind = d.kind;
         e.name = d.name;
-        if (data_mount_backup_exclusion(&d, &other)) e.excluded = outside_project;
+        const enum data_omission omission = data_mount_backup_exclusion(&d, &other);
+        if (!*e.excluded && data_mount_has_backups_off(def->def, d.mount)) e.excluded = opted_out;
+        if (omission) e.excluded = outside_project;
+        if (omission == DATA_SYSTEM_PATH && c->s->rules >= RULES_ALL_HOST_PATHS)
+            e.excluded = system_path;
         if (!*e.excluded || (d.kind == DATA_KIND(BIND) && d.node_local))
             add_entry_if_selected(c, e);
     }
@@ -371,10 +377,18 @@ static void collect_apps(struct collector *c) {
 
 /* --- the list --- */
 
+/* An app that was removed before state version 11 has records of host paths that backups then omitted. */
+static Orlop__DataEntry with_current_exclusion(const struct state *s, Orlop__DataEntry e) {
+    if (s->rules >= RULES_ALL_HOST_PATHS && str_eq(e.excluded, outside_project) &&
+        subpath_is_clean_absolute(e.name))
+        e.excluded = system_paths_contain(e.name) ? system_path : no_text;
+    return e;
+}
+
 static void collect_records(struct collector *c) {
     map_each (const Orlop__DataEntry, e, &c->s->data_records) {
         if (e->kind != DATA_KIND(VOLUME) && !data_deployed_app(c->s, e->app))
-            add_entry_if_selected(c, *e);
+            add_entry_if_selected(c, with_current_exclusion(c->s, *e));
         if (e->kind == DATA_KIND(VOLUME) && e->per_node) collect_volume(c, *e);
     }
     map_each (const Orlop__DataEntry, e, &c->s->data_diverged) {
@@ -413,7 +427,7 @@ void data_list_fini(struct data_list *list) {
 /* These reasons take precedence over `backup: false` in E. */
 bool data_cannot_be_saved(const struct state *s, const Orlop__DataEntry *e) {
     if (!str_eq(e->excluded, shared_volume) && !str_eq(e->excluded, stored_elsewhere) &&
-        !str_eq(e->excluded, outside_project))
+        !str_eq(e->excluded, outside_project) && !str_eq(e->excluded, system_path))
         return false;
     const struct app *a = data_deployed_app(s, e->app);
     const struct spec_service *def = a ? spec_find(a->spec, e->service) : NULL;

@@ -3,8 +3,10 @@
 
 #include "bind_mounts.h"
 #include "locality.h"
+#include "proto/base/str.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/swap_locks.h"
+#include "system_paths.h"
 
 static bool next_replica(struct data_mount *d) {
     if (d->only_slot || !d->volume ||
@@ -61,12 +63,22 @@ const struct node *data_mount_node(const struct data_mount *d) {
     return t ? t->node : NULL;
 }
 
+bool data_mount_has_backups_off(const Orlop__Service *def, const Orlop__Mount *m) {
+    for (size_t i = 0; def->snapshot && i < def->snapshot->n_no_backup_mounts; i++)
+        if (str_eq(def->snapshot->no_backup_mounts[i], m->target)) return true;
+    return data_has_backups_off(def);
+}
+
+static enum data_omission host_path_exclusion(const struct app *a, const struct data_mount *d) {
+    if (binds_is_backed_up(a, d->def->def, d->mount)) return DATA_INCLUDED;
+    return system_paths_contain(d->name) ? DATA_SYSTEM_PATH : DATA_OUTSIDE_PROJECT;
+}
+
 enum data_omission data_mount_backup_exclusion(const struct data_mount *d,
                                                const struct app **ret_other) {
     const struct app *a = d->svc->app;
     *ret_other = NULL;
-    if (!d->volume)
-        return binds_is_backed_up(a, d->def->def, d->mount) ? DATA_INCLUDED : DATA_OUTSIDE_PROJECT;
+    if (!d->volume) return host_path_exclusion(a, d);
     if (d->volume->n_options) return DATA_STORED_ELSEWHERE;
     *ret_other = volname_user(a->state, d->name, a);
     return *ret_other ? DATA_SHARED : DATA_INCLUDED;

@@ -14,7 +14,8 @@ enum data_omission {
     DATA_INCLUDED,
     DATA_STORED_ELSEWHERE, /* a volume with driver_opts */
     DATA_SHARED,           /* a volume that another app uses too */
-    DATA_OUTSIDE_PROJECT,  /* a host path that backups do not save */
+    DATA_SYSTEM_PATH,      /* system_paths.h */
+    DATA_OUTSIDE_PROJECT,  /* any other host path that is not saved, such as a read-only one */
 };
 
 struct data_mount {
@@ -52,5 +53,7 @@ const struct node *swaps_bind_node(const struct service *svc, uint32_t slot);
 static inline bool data_has_backups_off(const Orlop__Service *def) {
     return def->snapshot && def->snapshot->no_backup;
 }
+/* Whether DEF or its mount M has `backup: false`. */
+bool data_mount_has_backups_off(const Orlop__Service *def, const Orlop__Mount *m);
 
 #endif

@@ -167,7 +167,10 @@ static bool is_host_path_of(const Orlop__DataEntry *e, const void *app) {
 
 /* The bind mounts of a standalone container belong to no project. */
 static bool outlives_app(const Orlop__DataEntry *e, const struct app *a) {
-    return !*e->task && !e->diverged && (e->kind == DATA_KIND(VOLUME) || a->files || !*e->excluded);
+    const bool is_standalone =
+        a->state->rules >= RULES_ALL_HOST_PATHS && a->spec->app->ports_at_run;
+    if (*e->task || e->diverged) return false;
+    return e->kind == DATA_KIND(VOLUME) || a->files || (!*e->excluded && !is_standalone);
 }
 
 /* NULL: P does not mount VOLUME. */

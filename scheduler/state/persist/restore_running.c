@@ -7,6 +7,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "scheduler/state/data/bind_mounts.h"
 #include "scheduler/state/data/data_mounts.h"
 #include "scheduler/state/data/locality.h"
 #include "scheduler/state/network/blocks.h"
@@ -14,6 +15,7 @@
 #include "scheduler/state/release/app_history.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
+#include "scheduler/state/state_feature.h"
 #include "scheduler/state/tables.h"
 #include "state_codec.h"
 
@@ -79,6 +81,17 @@ static bool mounts_lost_shared_volume(const struct service *svc, const struct sp
     if (s->rules < RULES_SHARED_BACKUPS) return false;
     for (struct data_mount d = data_mounts(svc, p, def, slot); data_mounts_next(&d);)
         if (d.volume && locality_is_lost(s, d.name) && volname_user(s, d.name, svc->app))
+            return true;
+    return false;
+}
+
+/* The same for a host path that another app restores. */
+static bool mounts_shared_host_path(const struct service *svc, const struct spec_service *def) {
+    const struct state *s = svc->app->state;
+    if (s->rules < RULES_ALL_HOST_PATHS || !def->def->n_mounts || svc->app->owner.set) return false;
+    map_each (const struct app, a, &s->apps)
+        if (a != svc->app && binds_uses_data_of(def->def, a->spec->app) &&
+            STATE_FEATURES_CALL(is_restoring, s, a->name))
             return true;
     return false;
 }
@@ -149,7 +162,9 @@ static int adopt_task(struct running *r, Orlop__SnapshotTask *m) {
     struct spec *p;
     int e = find_spec(r, m, &p);
     const struct spec_service *def = !e && p ? spec_find(p, svc->name) : NULL;
-    if (!def || mounts_lost_shared_volume(svc, p, def, m->slot)) return e;
+    if (!def || mounts_lost_shared_volume(svc, p, def, m->slot) ||
+        mounts_shared_host_path(svc, def))
+        return e;
     e = empty_slot(r, svc, m->slot);
     if (e < 0 || !addresses_are_free(r, m)) return e == -EBUSY ? 0 : e;
     bool same = str_eq(def->hash, wanted->hash);

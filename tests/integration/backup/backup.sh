@@ -22,7 +22,7 @@ services:
     volumes: ["data:/data"]
     x-orlop: {snapshot: {before: "test ! -e /broken"}}
   cache: {<<: *all, volumes: ["cache:/cache"], x-orlop: {backup: false}}
-  outside: {<<: *all, volumes: ["../outside:/files"]}
+  outside: {<<: *all, volumes: ["../outside:/files:ro"]}
   stopped: {<<: *all, volumes: ["archive:/archive"]}
 volumes: {data: , cache: , archive: }
 YAML

@@ -1,6 +1,6 @@
 #!/bin/bash
-# Backups save a volume that several apps use. They omit some other data. If they had it before, that is a problem until
-# the user accepts it, and its copy does not expire.
+# Backups save a volume that several apps use. They omit large read-only files. If they had one before, that is a problem
+# until the user accepts it, and its copy does not expire.
 # shellcheck source=tests/lib/node.sh
 . "$(dirname "$0")/../../lib/node.sh"
 # shellcheck source=tests/lib/backup.sh
@@ -24,7 +24,7 @@ case_shared_volume() {
     agent_up
     notes_write saved
     expect_code 0 orlop backup run
-    expect_absent "the report" notes_data echo "$out"
+    expect_absent "the report" "not saved.*notes_data" echo "$out"
     expect_absent "the status" notes_data orlop backup status
     expect_code 0 plain_restic dump --tag app=notes latest /notes/volume-notes_data/data/flushed
     expect_absent "the other app's data" notes_data plain_restic ls --tag app=agent latest
@@ -91,30 +91,10 @@ case_bind_mount_leaves_the_project() {
     expect_output 1 "app site uses this data" orlop data rm "$site/data"
     sed -i 's/V: 1/V: 2/' "$test_dir/elsewhere/compose.yaml"
     expect_code 0 orlop -f "$test_dir/elsewhere/compose.yaml" up
+    echo newer >"$site/data/word"
+    expect_code 0 orlop backup run
     echo damaged >"$site/data/word"
-    expect_output 1 "data is no longer saved .*outside the project" orlop backup run
     expect_code 0 orlop restore site --yes --from latest --no-snapshot
-    expect "the kept copy" saved "$(cat "$site/data/word")"
-    expect_code 0 orlop data rm "$site/data"
-    expect_code 0 orlop backup run
-}
-
-case_up_warns_of_a_new_host_path() {
-    import busybox
-    mkdir -p "$test_dir"/{uploader,uploads} && cd "$test_dir/uploader" || exit 1
-    up() { # MORE-KEYS
-        echo "services: {web: {image: busybox, command: [sleep, inf], stop_signal: SIGKILL, $1}}" >compose.yaml
-        expect_code 0 orlop up
-    }
-    up "volumes: ['./own:/own', '../uploads:/read:ro']"
-    expect_absent "paths that need no warning" "backups omit" echo "$out"
-    up "volumes: ['../uploads:/uploads']"
-    expect_match "a new path" "backups omit $test_dir/uploads, which web mounts" "$out"
-    up "volumes: ['../uploads:/uploads'], environment: {A: b}"
-    expect_absent "the same path again" "backups omit" echo "$out"
-    up "volumes: ['../uploads:/uploads'], x-orlop: {snapshot: {binds: [$test_dir/uploads]}}"
-    expect_code 0 orlop backup run
-    expect_absent "a backup after the advice" "not saved: uploader" echo "$out"
-    expect_code 0 orlop down -v
+    expect "the restored file" newer "$(cat "$site/data/word")"
 }
 run_cases "$@"

@@ -363,10 +363,14 @@ case_restore_of_a_backup() {
     backup_local "$test_dir/repository"
     expect_code 0 orlop backup setup "${repository[@]}" --schedule "$never"
     expect_code 0 acme sandbox exec "$second" sh -c 'echo running >file'
+    expect_code 0 acme sandbox exec "$first" sh -c 'echo paused >file'
+    expect_code 0 acme sandbox pause "$first" # its tenant has no --keep-sandboxes
     expect_output 0 'running sandboxes: [1-9]' orlop backup run
     expect_code 0 orlop restore --cluster --force --yes "${repository[@]}"
     [[ $out != *"lost: the disk of micro-VM"* ]] || fail "a false warning: $out"
     eventually '^running$' acme sandbox exec "$second" cat file
+    expect_code 0 acme sandbox resume "$first"
+    expect "the paused sandbox's file" paused "$(acme sandbox exec "$first" cat file)"
     # The template's memory is gone. Its ready command holds after a boot too, and it is warmed again.
     local id
     id=$(acme sandbox create) || fail "sandbox create"

@@ -43,7 +43,7 @@ ADDRESS=10.77.0.200 expect_code 0 o up --wait
 run db 'mkdir /data/a; touch /data/0; ln /data/0 /data/a/word; chown 7:8 /data/a' || fail "write"
 write one
 expect_code 0 o snapshot create --name plain
-expect_match "not requested" "not included: db: the bind mount at /files" "$out"
+expect_absent "the omissions" "the bind mount at /files" echo "$out"
 expect_code 0 o snapshot create --binds --name one
 expect "bind mounts" "files outside single" "$(o snapshot inspect one | jq -r '.. | objects | select(.kind == "bind mount").of | sub(".*/"; "")' | sort | xargs)"
 expect_match "a useless copy" snapshot.copy_same_node "$(o status)"

@@ -6,13 +6,10 @@
 
 #include "proto/model/microvm.h"
 #include "scheduler/features/images/state/local_images.h"
-#include "scheduler/features/sandboxes/state/table.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/features/snapshots/state/selection.h"
 #include "scheduler/features/snapshots/state/snaps.h"
-#include "scheduler/state/data/bind_mounts.h"
 #include "scheduler/state/previews.h"
-#include "scheduler/state/release/app_history.h"
 #include "scheduler/state/rows.h"
 
 enum { BACKUP_TEXT_MAX = 640, COVERAGE_LINES_MAX = 1000 };
@@ -81,13 +78,6 @@ static void list_if_excluded(struct arena *a, const struct state *s, const Orlop
                 backup_printf(a, "%s on node %s: %s", data_describe(e, what), e->node, reason));
 }
 
-static size_t count_unkept_paused_sandboxes(const struct state *s) {
-    size_t n = 0;
-    map_each (const Orlop__Sandbox, m, &s->sandboxes)
-        n += m->phase == SANDBOX_PAUSED && !sandbox_tenant_keeps_files(s, m->tenant);
-    return n;
-}
-
 void coverage_list_omitted(struct arena *a, const struct state *s,
                            const Orlop__BackupRecord *record, Orlop__BackupStatus *out) {
     auto_data_list struct data_list data = {0};
@@ -104,38 +94,9 @@ void coverage_list_omitted(struct arena *a, const struct state *s,
     if (running_sandboxes)
         PB_LIST_ADD(a, out, not_covered,
                     backup_printf(a, "running sandboxes: %zu", running_sandboxes));
-    const size_t paused_sandboxes = count_unkept_paused_sandboxes(s);
-    if (paused_sandboxes)
-        PB_LIST_ADD(a, out, not_covered,
-                    backup_printf(a, "paused sandboxes of tenants without --keep-sandboxes: %zu",
-                                  paused_sandboxes));
     for (size_t i = 0; out->n_not_covered < COVERAGE_LINES_MAX && i < record->n_notes; i++)
         PB_LIST_ADD_WORD(a, out, not_covered, record->notes[i]);
     if (out->n_not_covered >= COVERAGE_LINES_MAX) PB_LIST_ADD_WORD(a, out, not_covered, "and more");
-}
-
-static bool is_omitted_host_path(const struct app *app, const Orlop__Service *def,
-                                 const Orlop__Mount *m) {
-    return binds_is_host_path(def, m) && binds_is_data(def, m) && !binds_is_backed_up(app, def, m);
-}
-
-char *coverage_warn_of_new_host_path(const struct app *app, struct arena *a) {
-    const struct spec *previous = app_history_at(app, 1);
-    if (!backups_get(app->state) || !coverage_has_app(app) || app->owner.set) return NULL;
-
-    for (size_t i = 0; i < app->spec->app->n_services; i++) {
-        const Orlop__Service *def = app->spec->app->services[i];
-        for (size_t k = 0; !data_has_backups_off(def) && k < def->n_mounts; k++) {
-            const Orlop__Mount *m = def->mounts[k];
-            const bool is_new = !previous || !binds_contain_data(previous->app, m->source);
-            if (is_new && is_omitted_host_path(app, def, m))
-                return backup_printf(a,
-                                     "backups omit %.200s, which %.64s mounts from outside the "
-                                     "project; to save it, list it in x-orlop.snapshot.binds",
-                                     m->source, def->name);
-        }
-    }
-    return NULL;
 }
 
 struct image_search {

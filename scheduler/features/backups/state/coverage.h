@@ -11,8 +11,6 @@
 /* Adds to `not_covered`, including the notes of RECORD. */
 void coverage_list_omitted(struct arena *a, const struct state *s,
                            const Orlop__BackupRecord *record, Orlop__BackupStatus *out);
-/* NULL unless APP's newest revision begins to write to a host path that the configured backups omit. */
-char *coverage_warn_of_new_host_path(const struct app *app, struct arena *a);
 
 /* The holders whose local images a backup saves. It is complete without the optional ones. It omits the images of earlier
  * revisions, which would multiply its size, and has no snapshots. */

@@ -7,6 +7,7 @@
 #include "proto/base/mem.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/state/state_feature.h"
+#include "shared_paths.h"
 
 struct backups {
     struct arena arena;
@@ -115,8 +116,18 @@ static int pause_backups(struct state *s, struct replaced_state *) {
 
 static int check_data_is_restored(const struct task *t, struct err *why) {
     const struct app *a = t->service->app;
-    if (!backups_is_restoring(a->state, a->name)) return 0;
-    return err_say(why, -ENODATA, "waits for its data from the backup; see `orlop backup status`");
+    if (backups_is_restoring(a->state, a->name))
+        return err_say(why, -ENODATA,
+                       "waits for its data from the backup; see `orlop backup status`");
+
+    const char *other = a->state->rules >= RULES_ALL_HOST_PATHS
+                            ? shared_paths_find_awaited_app(a->state, t->def->def)
+                            : NULL;
+    if (!other) return 0;
+    return err_say(why, -ENODATA,
+                   "waits for the data of app %s, with which it shares a host path; see `orlop "
+                   "backup status`",
+                   other);
 }
 
 static int is_restoring(const struct state *s, const char *app) {

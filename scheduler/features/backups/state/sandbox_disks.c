@@ -31,7 +31,7 @@ static Orlop__BackupAppStatus *status_of_tenant(struct sandbox_disks *d, const c
     m->app = arena_strdup(d->arena, sandbox_backup_name(tenant, name));
     m->time_unix_ms = now_ms;
     m->backup = d->catalog->info->number;
-    m->with_sandboxes = sandbox_tenant_keeps_files(d->state, tenant);
+    m->with_sandboxes = true;
     d->arena->exhausted |= map_set(&d->tenants, tenant, m) < 0;
     return m;
 }

@@ -197,8 +197,13 @@ bool sandbox_snapshot_is_kept(const struct state *s, const Orlop__Snap *m) {
     const Orlop__Sandbox *sandbox = owner_in(&s->sandboxes, m->name);
     const Orlop__SandboxTemplate *t = sandbox_template_of_snapshot(s, m->name);
     if (t) return str_eq(t->snapshot, m->name) && !t->capturing && !t->expires_unix_ms;
-    return sandbox && str_eq(sandbox_saved_files(sandbox), m->name) &&
-           sandbox_tenant_keeps_files(s, sandbox->tenant);
+    return sandbox && str_eq(sandbox_saved_files(sandbox), m->name);
+}
+
+bool sandbox_snapshot_needs_copy(const struct state *s, const Orlop__Snap *m) {
+    const Orlop__Sandbox *sandbox = owner_in(&s->sandboxes, m->name);
+    return sandbox_snapshot_is_kept(s, m) && (sandbox_template_of_snapshot(s, m->name) ||
+                                              sandbox_tenant_keeps_files(s, sandbox->tenant));
 }
 
 const Orlop__Snap *sandbox_kept_snapshot(const struct state *s, const char *owner) {

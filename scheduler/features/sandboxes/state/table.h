@@ -70,11 +70,13 @@ const Orlop__SandboxTemplate *sandbox_template_of_snapshot(const struct state *s
 /* The snapshot with M's files as of its last pause; "": none. */
 const char *sandbox_saved_files(const Orlop__Sandbox *m);
 
-/* Whether the files of TENANT's ("": none) paused sandboxes get a second copy and are backed up. */
+/* Whether the files of TENANT's ("": none) paused sandboxes get a second copy, and are kept while they run. */
 bool sandbox_tenant_keeps_files(const struct state *s, const char *tenant);
-/* The same for M, which may also be the disk of a template. */
+/* Whether M has the saved files of a sandbox or the disk of a template. Backups include those. */
 bool sandbox_snapshot_is_kept(const struct state *s, const Orlop__Snap *m);
-/* The one of OWNER, a sandbox or a template; or NULL. */
+/* The same, and M should also be on a second node. */
+bool sandbox_snapshot_needs_copy(const struct state *s, const Orlop__Snap *m);
+/* The kept snapshot of OWNER, a sandbox or a template; or NULL. */
 const Orlop__Snap *sandbox_kept_snapshot(const struct state *s, const char *owner);
 /* How many nodes have the disk in M, which may be NULL. */
 uint32_t sandbox_count_copies(const struct state *s, const Orlop__Snap *m);

@@ -127,8 +127,7 @@ static int clone_volume(struct cloning *c, const struct spec_service *def, const
     if (r < 0 || v->n_options || c->swap->n_fills > had) return r;
     if (!old->external && !volname_user(c->s, was, state_app(c->s, c->snap->app))) return 0;
     return err_say(why, -EINVAL,
-                   "cannot clone volume %s: snapshots exclude volumes that are shared with another "
-                   "app or have driver options",
+                   "cannot clone volume %s: it has driver options, or is saved with another app",
                    tenant_bare(was));
 }
 

@@ -137,7 +137,7 @@ static int check_mounts(struct renaming *c, const Orlop__Service *d, struct err 
                 "%s may write to %s %.100s, and its clone would write to the same "
                 "files: mount it read-only, or %s",
                 d->oneoff ? d->oneoff->service : d->name, is_bind ? "host path" : "volume", common,
-                is_bind && !c->later ? "clone with --binds from a snapshot that includes it"
+                is_bind && !c->later ? "list it in x-orlop.snapshot.binds for a new snapshot"
                                      : "use a plain volume");
         note_change(c, "%s reads the same files at %s as the original", d->name, m->target);
     }
@@ -265,7 +265,17 @@ static void isolate_service(Orlop__Service *d) {
     if (d->choice) d->choice->priority = 0;
 }
 
+/* A restore of the clone would overwrite a listed host path, even one that the clone mounts read-only. */
+static void unlist_paths_of_original(struct renaming *c, Orlop__SnapshotPolicy *p) {
+    const size_t had = p->n_binds;
+    p->n_binds = 0;
+    for (size_t i = 0; c->later && i < had; i++)
+        if (!clone_original_mounts_path(c->later, p->binds[i]))
+            p->binds[p->n_binds++] = p->binds[i];
+}
+
 static void drop_data_policies(struct renaming *c, Orlop__Service *d) {
+    if (d->snapshot) unlist_paths_of_original(c, d->snapshot);
     if (d->standby) note_change(c, "%s does not inherit its standby", d->name);
     d->standby = NULL;
     standby_set_lease(d, NULL);
@@ -275,6 +285,8 @@ static void drop_data_policies(struct renaming *c, Orlop__Service *d) {
         d->snapshot->before = was.before;
         d->snapshot->after = was.after;
         d->snapshot->no_backup = was.no_backup;
+        d->snapshot->no_backup_mounts = was.no_backup_mounts;
+        d->snapshot->n_no_backup_mounts = was.n_no_backup_mounts;
         d->snapshot->disposable = was.disposable;
         note_change(c, "%s does not inherit scheduled snapshots or their copies", d->name);
     }

@@ -8,6 +8,7 @@
 #include "binds.h"
 #include "data_only.h"
 #include "pb_list.h"
+#include "proto/model/data_mount.h"
 #include "proto/model/microvm.h"
 #include "scheduler/features/snapshots/state/swaps.h"
 #include "scheduler/state/apps/leftovers.h"
@@ -75,6 +76,41 @@ static int fail_or_skip_down_node(struct choice *c, const struct node *n, const 
     return fail_or_skip_unavailable(c, &cause, why);
 }
 
+static bool is_written_volume(const struct choice *c, const char *name) {
+    for (size_t i = 0; i < c->spec->app->n_services; i++) {
+        const Orlop__Service *def = c->spec->app->services[i];
+        for (size_t k = 0; k < def->n_mounts; k++) {
+            const Orlop__Mount *m = def->mounts[k];
+            const Orlop__Volume *v = volname_mounted(c->spec, m);
+            if (v && !m->read_only && !data_mount_has_backups_off(def, m) &&
+                volname_expands_to(c->spec, v, name))
+                return true;
+        }
+    }
+    return false;
+}
+
+static void mark_volume_unsaved(struct choice *c, const char *name) {
+    if (!(c->flags & SELECT_BACKUP) || c->unavailable.code || c->snap.data_only) return;
+    if (is_written_volume(c, name))
+        err_say(&c->unavailable, -ENODATA,
+                "volume %.64s is not saved, because driver options store it in a host path; use a "
+                "bind mount instead, or set `backup: false`",
+                tenant_bare(name));
+}
+
+static void mark_path_unsaved(struct choice *c, const char *path, const char *why) {
+    if (c->flags & SELECT_BACKUP && !c->unavailable.code)
+        err_say(&c->unavailable, -ENODATA,
+                "data in %.70s is not saved (%.60s); change the mounts, or set `backup: false`",
+                path, why);
+}
+
+void selection_mark_unsaved(struct choice *c, const Orlop__SnapPlace *place, const char *why) {
+    if (*place->volume) mark_volume_unsaved(c, place->volume);
+    if (snap_is_bind(place) && !place->project_file) mark_path_unsaved(c, place->path, why);
+}
+
 /* --- volumes --------------------------------------------------------------------------------- */
 
 static int add_volume_target(struct choice *c, const struct node *n, const char *name,
@@ -95,35 +131,70 @@ static int add_shared_volume(struct choice *c, const struct node *n, const char 
                              struct err *why);
 
 static bool saves_shared_volumes(const struct choice *c) {
-    return c->flags & SELECT_BACKUP && !c->snap.data_only;
+    return !(c->flags & SELECT_VOLUMES) && !c->snap.data_only;
 }
 
 static int add_volume(struct choice *c, const struct data_mount *d, const struct node *n,
                       struct err *why) {
     const struct app *other;
     const enum data_omission omission = data_mount_backup_exclusion(d, &other);
-    if (omission == DATA_STORED_ELSEWHERE)
+    if (omission == DATA_STORED_ELSEWHERE) {
         selection_note_omission(c, "volume %s, which driver_opts stores elsewhere",
                                 tenant_bare(d->name));
-    if (omission == DATA_SHARED && n && saves_shared_volumes(c))
-        return add_shared_volume(c, n, d->name, why);
-    if (omission == DATA_SHARED && n)
-        selection_note_omission(c, "volume %s, which app %s also uses", tenant_bare(d->name),
-                                tenant_bare(other->name));
-    return omission || !n ? 0 : add_volume_target(c, n, d->name, why);
+        if (data_mount_bound_path(d->volume->options, d->volume->n_options))
+            mark_volume_unsaved(c, d->name);
+        return 0;
+    }
+    if (!n) return 0;
+    return omission == DATA_SHARED ? add_shared_volume(c, n, d->name, why)
+                                   : add_volume_target(c, n, d->name, why);
 }
 
+/* --- host paths ------------------------------------------------------------------------------ */
+
 static bool wants_bind(const struct choice *c, const struct data_mount *d) {
+    const Orlop__Service *def = d->def->def;
     const struct app *other;
     if (data_mount_backup_exclusion(d, &other)) return false;
-    return binds_is_in_snapshot_policy(d->def->def, d->mount) ||
-           c->flags & (d->kind == DATA_KIND(BIND) ? SELECT_BINDS : SELECT_BACKUP);
+    if (c->flags & SELECT_BACKUP || binds_is_in_snapshot_policy(def, d->mount)) return true;
+    if (d->kind != DATA_KIND(BIND)) return false;
+    return !data_mount_has_backups_off(def, d->mount) ||
+           (c->flags & SELECT_BINDS && binds_is_in_project(d->svc->app, def, d->mount));
+}
+
+static bool is_of_other_app(const struct choice *c, const struct task *t) {
+    return !str_eq(t->service->app->name, c->snap.app);
+}
+
+static bool is_unfrozen_path_sharer(const struct choice *c, const struct task *t,
+                                    const char *path) {
+    return t->holds && is_of_other_app(c, t) && !map_get(&c->tasks, t->id) &&
+           binds_writes_data_at(t->def->def, path);
+}
+
+static int add_frozen_task(struct choice *c, const struct task *t);
+
+/* A cluster restore may give every app this app's copy of PATH, so the copy must be consistent for all of them. */
+static int freeze_path_sharers(struct choice *c, const struct node *n, const char *path) {
+    list_each_entry (const struct task, t, &n->tasks, node_link)
+        if (is_unfrozen_path_sharer(c, t, path) && add_frozen_task(c, t) < 0) return -ENOMEM;
+    return 0;
+}
+
+static void list_excluded_paths(struct choice *c, Orlop__CaptureRequest *q) {
+    for (size_t i = 0; i < c->spec->app->n_services; i++) {
+        const Orlop__Service *def = c->spec->app->services[i];
+        for (size_t k = 0; k < def->n_mounts; k++)
+            if (binds_is_host_path(def, def->mounts[k]) &&
+                data_mount_has_backups_off(def, def->mounts[k]))
+                PB_LIST_ADD_WORD(&c->arena, q, excluded_paths, def->mounts[k]->source);
+    }
 }
 
 static int add_bind_target(struct choice *c, const struct node *n, const char *path, bool is_data,
                            struct err *why) {
     if (!n->up) return fail_or_skip_down_node(c, n, "host path", path, why);
-    const Orlop__CaptureRequest *q = request_for_node(c, n);
+    Orlop__CaptureRequest *q = request_for_node(c, n);
     if (!q) return -ENOMEM;
     for (size_t i = 0; i < q->n_places; i++)
         if (str_eq(q->places[i]->place->path, path)) return 0;
@@ -135,7 +206,10 @@ static int add_bind_target(struct choice *c, const struct node *n, const char *p
     if (!r) r = selection_add_capture_target(c, n, place, "");
     if (!r && !is_data && !c->arena.exhausted)
         q->places[q->n_places - 1]->max_bytes = SELECTION_PROJECT_FILES_BYTES;
-    return r;
+    if (r < 0 || !is_data || !(c->flags & SELECT_BACKUP)) return r;
+
+    if (!q->n_excluded_paths) list_excluded_paths(c, q);
+    return freeze_path_sharers(c, n, path);
 }
 
 static int add_bind(struct choice *c, const struct data_mount *d, const struct node *n,
@@ -146,6 +220,10 @@ static int add_bind(struct choice *c, const struct data_mount *d, const struct n
     if (!(c->flags & SELECT_BACKUP) || d->node_local || !d->mount->read_only)
         selection_note_omission(c, "%s: the bind mount at %s (host path %s)", d->svc->name,
                                 d->mount->target, d->name);
+    if (n && !d->mount->read_only && binds_is_app_path(d->def->def, d->mount))
+        mark_path_unsaved(c, d->name,
+                          subpath_is_clean_absolute(d->name) ? "the cluster is being upgraded"
+                                                             : "the path is not normalized");
     return 0;
 }
 
@@ -160,6 +238,11 @@ static int add_mounts(struct choice *c, const struct service *svc, const struct 
     char key[DATA_KEY_MAX];
     int r = 0;
     for (struct data_mount d = data_mounts(svc, c->spec, def, slot); !r && data_mounts_next(&d);) {
+        if (c->flags & SELECT_BACKUP && data_mount_has_backups_off(def->def, d.mount)) {
+            selection_note_omission(c, "%s: the mount at %s, which has `backup: false`", svc->name,
+                                    d.mount->target);
+            continue;
+        }
         const struct node *n = data_mount_node(&d);
         visit_key(d.name, n ? n->name : "", key);
         if (d.volume && map_get(&c->visited, key)) continue;
@@ -419,7 +502,7 @@ int selection_make(struct choice *c, const struct app *a, const char *const *ser
 }
 
 int selection_make_for_backup(struct choice *c, const struct app *a, struct err *why) {
-    return selection_make_with(c, a, NULL, 0, 0, SELECT_BINDS | SELECT_BACKUP, why);
+    return selection_make_with(c, a, NULL, 0, 0, SELECT_BACKUP, why);
 }
 
 int selection_make_volumes(struct choice *c, const struct app *a, const struct node *n,
@@ -445,7 +528,7 @@ static int check_app_is_down(const struct state *s, const char *app, struct err 
 int selection_make_data_only(struct choice *c, const struct state *s, const char *app,
                              struct err *why) {
     struct spec *spec = NULL;
-    *c = (struct choice){.snap = ORLOP__SNAP__INIT, .flags = SELECT_BINDS | SELECT_BACKUP};
+    *c = (struct choice){.snap = ORLOP__SNAP__INIT, .flags = SELECT_BACKUP};
     arena_init(&c->arena, PB_LIST_BUDGET_BYTES);
     c->snap.app = arena_strdup(&c->arena, app);
     c->snap.data_only = true;
@@ -462,15 +545,16 @@ static bool is_unfrozen_user(const struct choice *c, const struct task *t, const
            volname_is_mounted_by_task(t, volume);
 }
 
-static bool is_of_other_app(const struct choice *c, const struct task *t) {
-    return !str_eq(t->service->app->name, c->snap.app);
-}
-
-/* A backup saves the volume once, with its owner, and freezes the other apps' containers that mount it too. */
+/* The volume is saved with its owner, which freezes the other apps' containers that mount it too. */
 static int add_shared_volume(struct choice *c, const struct node *n, const char *name,
                              struct err *why) {
     const struct app *owner = data_volume_backup_owner(n->state, name);
-    if (owner && !str_eq(owner->name, c->snap.app)) return 0;
+    if (owner && !str_eq(owner->name, c->snap.app)) {
+        if (!(c->flags & SELECT_BACKUP))
+            selection_note_omission(c, "volume %s, which is saved with app %s", tenant_bare(name),
+                                    tenant_bare(owner->name));
+        return 0;
+    }
     list_each_entry (const struct task, t, &n->tasks, node_link)
         if (is_of_other_app(c, t) && is_unfrozen_user(c, t, name) && add_frozen_task(c, t) < 0)
             return -ENOMEM;
@@ -532,15 +616,27 @@ void selection_fini(struct choice *c) {
     arena_fini(&c->arena);
 }
 
-/* A task of another app that mounts a selected volume, and is not selected for freezing. */
+static bool writes_backed_up_path(const struct choice *c, const Orlop__CaptureRequest *q,
+                                  const struct task *t) {
+    for (size_t i = 0; c->flags & SELECT_BACKUP && i < q->n_places; i++) {
+        const Orlop__SnapPlace *p = q->places[i]->place;
+        if (snap_is_bind(p) && !p->project_file && binds_writes_data_at(t->def->def, p->path))
+            return true;
+    }
+    return false;
+}
+
+/* A task of another app that uses selected data, and is not selected for freezing. */
 static const struct task *find_unfrozen_sharer(const struct choice *c, const struct state *s) {
     const char *node;
-    for (size_t i = 0; map_next(&c->nodes, &i, &node, NULL);) {
+    void *request;
+    for (size_t i = 0; map_next(&c->nodes, &i, &node, &request);) {
         const struct node *n = state_node(s, node);
         if (!n) continue;
         list_each_entry (const struct task, t, &n->tasks, node_link) {
-            if (t->holds && is_of_other_app(c, t) && !map_get(&c->tasks, t->id) &&
-                swaps_lookup_mounted_volume(t->spec, t->def->def, t->slot, &c->volumes))
+            if (!t->holds || !is_of_other_app(c, t) || map_get(&c->tasks, t->id)) continue;
+            if (swaps_lookup_mounted_volume(t->spec, t->def->def, t->slot, &c->volumes) ||
+                writes_backed_up_path(c, request, t))
                 return t;
         }
     }

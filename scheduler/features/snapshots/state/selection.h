@@ -16,9 +16,9 @@ enum {
 
 enum {
     SELECT_MEMORY = 1, /* also each container's memory */
-    SELECT_BINDS = 2,  /* also the writable bind mounts below the project directory */
+    SELECT_BINDS = 2,  /* also the project directory's writable bind mounts with `backup: false` */
     SELECT_BACKUP =
-        4, /* also read-only project files; no container files or `backup: false` services */
+        4, /* also read-only project files; no container files, and nothing with `backup: false` */
     SELECT_VOLUMES = 8,  /* set by selection_make_volumes */
     SELECT_MADE = 16,    /* the volumes may change their node, so fill in SnapPart.made */
     SELECT_SANDBOX = 32, /* the app is a run of a sandbox */
@@ -71,6 +71,8 @@ struct saved_replica selection_tasks_with_replica_data(const struct task *newest
 void selection_fini(struct choice *c);
 /* Adds a note about something that the snapshot excludes. */
 void selection_note_omission(struct choice *c, const char *fmt, ...) printf_like(2, 3);
+/* Makes a backup incomplete: a node could not capture all of PLACE, for the reason WHY. */
+void selection_mark_unsaved(struct choice *c, const Orlop__SnapPlace *place, const char *why);
 /* -EBUSY: a task that would need freezing has started since the selection. */
 must_use int selection_check_still_valid(const struct choice *c, const struct state *s,
                                          struct err *why);

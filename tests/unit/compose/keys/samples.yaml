@@ -55,7 +55,7 @@ services:
     userns_mode: host
     volumes:
       - {type: bind, source: ., target: /b, read_only: true, bind: {propagation: private, create_host_path: false}}
-      - {type: volume, source: vol, target: /v, volume: {nocopy: true}}
+      - {type: volume, source: vol, target: /v, volume: {nocopy: true}, x-orlop: {backup: false}}
       - {type: tmpfs, target: /w, tmpfs: {size: 5m, mode: 0700}}
     working_dir: /w
     oom_score_adj: 5
