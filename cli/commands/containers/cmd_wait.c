@@ -8,6 +8,7 @@
 #include "cli/core/project.h"
 #include "cli/operations/up/deploy.h"
 #include "proto/base/mem.h"
+#include "proto/base/str.h"
 
 static const struct usage usage = {
     .line = "wait [OPTIONS] SERVICE|CONTAINER...",
@@ -62,18 +63,49 @@ static bool is_newest_listed(const Orlop__TaskListAnswer *all, const Orlop__Task
     return true;
 }
 
-static int wait_all(struct client *c, char *app, const struct args *args, struct arena *a,
-                    int *ret_code) {
+static int list_containers(struct client *c, const char *app, const struct args *args,
+                           struct arena *a, const Orlop__TaskListAnswer **ret) {
     Orlop__TaskListRequest q = ORLOP__TASK_LIST_REQUEST__INIT;
     if (app) q.app = app;
     q.services = args->operands;
     q.n_services = (size_t) args->n;
-    const Orlop__TaskListAnswer *tasks;
-    int r = fetch_task_list(c, &q, a, &tasks);
-    if (!r && !tasks->n_tasks) {
-        q.all = true; /* a short-lived container may have exited already */
-        r = fetch_task_list(c, &q, a, &tasks);
+    const int r = fetch_task_list(c, &q, a, ret);
+    if (r || (*ret)->n_tasks) return r;
+
+    q.all = true; /* a short-lived container may have exited already */
+    return fetch_task_list(c, &q, a, ret);
+}
+
+/* `up -d` returns before the scheduler has created the containers. */
+static int wait_until_created(struct client *c, const char *app, const struct args *args) {
+    enum { POLL_MS = 20 };
+    const struct strv named = {.v = args->operands, .n = (size_t) args->n};
+    Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
+    q.app = app;
+    for (;;) {
+        SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+        const Orlop__TaskListAnswer *tasks;
+        const Orlop__AppStatusAnswer *status;
+        int r = list_containers(c, app, args, &a, &tasks);
+        if (r || tasks->n_tasks) return r;
+        if ((r = client_call(c, ORLOP__METHOD__APP_STATUS, &q, &a, &status))) return r;
+
+        bool is_pending = false;
+        for (size_t i = 0; i < status->n_services; i++) {
+            const Orlop__ServiceStatus *svc = status->services[i];
+            is_pending |=
+                strv_has(&named, svc->service) && !svc->settled && !svc->failed && !*svc->blocker;
+        }
+        if (!is_pending) return 0;
+        if (client_wait(c, POLL_MS) < 0) return EXIT_INTERRUPTED;
     }
+}
+
+static int wait_all(struct client *c, char *app, const struct args *args, struct arena *a,
+                    int *ret_code) {
+    const Orlop__TaskListAnswer *tasks;
+    int r = app ? wait_until_created(c, app, args) : 0;
+    if (!r) r = list_containers(c, app, args, a, &tasks);
     if (!r && !tasks->n_tasks) return cli_fail(EXIT_FAILED, "no containers to wait for");
     for (size_t i = 0; !r && i < tasks->n_tasks; i++)
         if (is_newest_listed(tasks, tasks->tasks[i]))
