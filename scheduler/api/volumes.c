@@ -289,8 +289,7 @@ void api__volume_remove(struct sched *s, struct bus_stream *stream, const Protob
                  "volume %s is in use by a container on node %s; use --node to remove it from "
                  "another node",
                  tenant_bare(r.name), busy->name);
-    else if (refers_to_lost_volume(&s->state, &r) &&
-             !state_node(&s->state, locality_node(&s->state, r.name)))
+    else if (refers_to_lost_volume(&s->state, &r) && locality_is_on_removed_node(&s->state, r.name))
         remove_lost_volume(s, stream, &r.base, &(struct err){.code = -ENOENT});
     else if (*r.node)
         fanout_one(s, stream, r.node, ORLOP__METHOD__VOLUME_REMOVE, &r.base, &kind);

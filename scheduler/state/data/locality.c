@@ -371,6 +371,11 @@ bool locality_is_lost(const struct state *s, const char *volume) {
     return h && h->lost;
 }
 
+bool locality_is_on_removed_node(const struct state *s, const char *volume) {
+    const struct home *h = map_get(&s->homes, volume);
+    return h && h->lost && !state_node(s, h->node);
+}
+
 static int fail_missing(const struct state *s, const char *volume, const char *node,
                         struct err *why) {
     char advice[ERR_TEXT_MAX];
@@ -386,7 +391,7 @@ int locality_check_volume_not_lost(const struct state *s, const char *volume, st
     if (!locality_is_lost(s, volume)) return 0;
     const char *node = locality_node(s, volume);
     if (locality_is_missing(s, volume)) return fail_missing(s, volume, node, why);
-    if (!state_node(s, node))
+    if (locality_is_on_removed_node(s, volume))
         return err_say(why, -ENODATA,
                        "volume %s was on node %s, which was removed: restore it with `orlop "
                        "restore --from SOURCE`, or start empty after `orlop volume rm %s`",
@@ -451,7 +456,8 @@ int locality_check_no_second_copy(const struct state *s, const struct spec *spec
         char buf[TEMPLATE_VOLUME_MAX];
         const char *volume = local_volume(spec, def->def, slot, i, buf);
         const char *home = volume ? locality_node(s, volume) : NULL;
-        if (!home || locality_is_on(s, volume, n->name)) continue;
+        if (!home || locality_is_on(s, volume, n->name) || locality_is_on_removed_node(s, volume))
+            continue;
         const Orlop__Volume *v = spec_volume(spec, def->def->mounts[i]->source);
         if (!v->external && (v->size_bytes || map_len(&s->homes) >= TENANT_HOMES_MAX))
             return err_say(why, -ENOSPC, "volume %s is on node %s", tenant_bare(volume), home);

@@ -49,6 +49,8 @@ const struct node *locality_node_of_volumes(const struct state *s, const struct 
                                             char what[static LOCALITY_TEXT_MAX]);
 
 bool locality_is_lost(const struct state *s, const char *volume);
+/* Such a volume pins nothing. locality_check_volumes() keeps its containers from being placed. */
+bool locality_is_on_removed_node(const struct state *s, const char *volume);
 /* Return -ENODATA, with a remedy, if VOLUME or a volume that T mounts is lost. */
 must_use int locality_check_volume_not_lost(const struct state *s, const char *volume,
                                             struct err *why);

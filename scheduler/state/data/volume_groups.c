@@ -101,6 +101,7 @@ int volume_group_check_node(const struct node *n, const struct service *svc,
         const char *volume = v ? volname_of(v, def->def, slot, buf) : NULL;
         const char *home = volume ? locality_node(n->state, volume) : NULL;
         if (!home || str_eq(home, n->name) || has_own_copy(n, svc, slot, volume)) continue;
+        if (locality_is_on_removed_node(n->state, volume)) continue;
         return err_say(why, -ENOSPC, "volume %s is on node %s", tenant_bare(volume), home);
     }
     return 0;
