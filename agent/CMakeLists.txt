@@ -49,7 +49,7 @@ add_library(orlop_agent STATIC
   prepare/cdi_apply.c prepare/cgroup_name.c prepare/checkout.c ${PROJECT_SOURCE_DIR}/runtime/fs/commit_files.c prepare/cleanup.c prepare/confine.c prepare/criu.c prepare/devices.c prepare/dirs.c prepare/etc.c prepare/mounts.c prepare/prepare_task.c prepare/prepared.c
   prepare/microvm.c prepare/microvm_disks.c prepare/microvm_jail.c prepare/microvm_node.c prepare/shared_memory.c prepare/microvm_task.c
   task/live_update.c task/memory_watch.c task/oom_rank.c usage/process.c usage/usage.c usage/fs_diff.c
-  prepare/quota.c prepare/orphans.c prepare/resources.c prepare/tmpfs_quota.c prepare/spec.c prepare/vm_socket.c prepare/host_path_mount.c prepare/volume_identity.c prepare/volume_lock.c prepare/volumes.c)
+  prepare/quota.c prepare/orphans.c prepare/resources.c prepare/tmpfs_quota.c prepare/spec.c prepare/vm_socket.c prepare/volume_identity.c prepare/volume_lock.c prepare/volumes.c)
 set_property(SOURCE session/inventory.c APPEND PROPERTY COMPILE_DEFINITIONS ORLOP_VERSION="${PROJECT_VERSION}")
 target_link_libraries(orlop_agent PUBLIC orlop_agent_core orlop_agent_cdi orlop_agent_dns orlop_agent_env orlop_agent_forward
   orlop_agent_images orlop_agent_threads orlop_agent_streams orlop_attach orlop_bus orlop_cgroup orlop_identity orlop_image orlop_keeper_client orlop_lane orlop_lease orlop_confine_builder orlop_mount orlop_net

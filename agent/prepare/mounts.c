@@ -13,7 +13,6 @@
 #include "agent/prepare/checkout.h"
 #include "agent/prepare/dirs.h"
 #include "agent/prepare/etc.h"
-#include "agent/prepare/host_path_mount.h"
 #include "agent/prepare/microvm.h"
 #include "agent/prepare/orphans.h"
 #include "agent/prepare/quota.h"
@@ -193,8 +192,9 @@ static int add_place(struct mounts *m, const char *name, const char *volume,
                                  .how = *how,
                                  .mount = m->out->spec.mounts[m->out->spec.n_mounts - 1]};
     p->mount->map_ids = true;
-    const char **const words[] = {&p->how.type,    &p->how.source,      &p->how.options,
-                                  &p->how.subpath, &p->how.propagation, &p->how.target};
+    const char **const words[] = {&p->how.type,        &p->how.source,      &p->how.options,
+                                  &p->how.subpath,     &p->how.propagation, &p->how.target,
+                                  &p->how.disk_records};
     bool all = p->name && (p->volume || !volume);
     for (size_t i = 0; i < array_len(words); i++)
         all = (*words[i] = arena_strdup(a, *words[i] ? *words[i] : "")) && all;
@@ -411,22 +411,22 @@ static int add_docker_socket(struct mounts *m, const char *target, struct err *e
 }
 
 static int add_host_path(struct mounts *m, const Orlop__Mount *mount, struct err *err) {
-    const bool may_have_data = !mount->read_only && !mount->is_socket && *mount->source == '/';
-    const int r = may_have_data ? host_path_mount_check(m->in->paths, mount->source, err) : 0;
-    if (r < 0) return r;
 
     if (m->vm) return microvm_add_bind(m->vm, mount, err);
     if (docker_socket_is(m->in->task->spec, mount)) return add_docker_socket(m, mount->target, err);
     if (*mount->source != '/')
         return err_say(err, -EINVAL, "bind mount: '%s' is not an absolute path", mount->source);
     if (is_missing(mount)) return 0;
-    const struct mount_how how = {.source = mount->source,
-                                  .propagation = mount->propagation,
-                                  .target = mount->target,
-                                  .creates = mount->create_host_path,
-                                  .recursive = !str_eq(mount->recursive, "disabled"),
-                                  .writable_below = str_eq(mount->recursive, "writable"),
-                                  .read_only = mount->read_only};
+    char records[PATHS_FULL_MAX];
+    const struct mount_how how = {
+        .source = mount->source,
+        .disk_records = mount->read_only ? NULL : paths_state(m->in->paths, "host-paths", records),
+        .propagation = mount->propagation,
+        .target = mount->target,
+        .creates = mount->create_host_path,
+        .recursive = !str_eq(mount->recursive, "disabled"),
+        .writable_below = str_eq(mount->recursive, "writable"),
+        .read_only = mount->read_only};
     return add_place(m, mount->source, NULL, &how, err);
 }
 

@@ -1,4 +1,4 @@
-add_library(orlop_mount STATIC disk.c make.c namespaces.c request.c)
+add_library(orlop_mount STATIC disk.c host_disk.c make.c namespaces.c request.c)
 target_link_libraries(orlop_mount PUBLIC orlop_base PRIVATE orlop_erofs orlop_prepare)
 add_executable(orlop-mount main.c)
 target_link_libraries(orlop-mount PRIVATE orlop_mount)

@@ -8,6 +8,7 @@
 #include <sys/mount.h>
 #include <sys/stat.h>
 
+#include "host_disk.h"
 #include "proto/base/fd.h"
 #include "proto/base/str.h"
 #include "proto/platform/mountinfo.h"
@@ -72,6 +73,9 @@ int mount_create_detached(const struct mount_how *how, int root, bool *ret_file,
     *ret_file = false;
     if (*how->type)
         return prepare_filesystem(how->type, how->source, how->options, how->read_only, err);
+    if (!str_empty(how->disk_records) && host_disk_check(how->source, how->disk_records, err) < 0)
+        return -ENODATA;
+
     char path[PATH_MAX];
     struct prepare_bind bind = {.source = replace_proc_self_with_pid1(how->source, path),
                                 .subpath = how->subpath,

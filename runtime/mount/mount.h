@@ -18,10 +18,11 @@ struct mount_how {
     const char *propagation;      /* bind mounts only, as in Compose; "" = rprivate */
     const char *target;           /* mount point in the container */
     const char *disk_dir; /* if set, copy the source to a disk here instead (disk.h); may be NULL */
-    bool volume;          /* the source is an existing volume directory */
-    bool fills;           /* populate it from the image if empty */
-    bool creates;         /* create a missing source directory */
-    bool recursive;       /* with the mounts below */
+    const char *disk_records;       /* for host_disk.h; may be NULL */
+    bool volume;                    /* the source is an existing volume directory */
+    bool fills;                     /* populate it from the image if empty */
+    bool creates;                   /* create a missing source directory */
+    bool recursive;                 /* with the mounts below */
     bool read_only, writable_below; /* writable_below exempts submounts from read_only */
 };
 
@@ -33,6 +34,7 @@ enum mount_word {
     MOUNT_PROPAGATION,
     MOUNT_TARGET,
     MOUNT_DISK_DIR,
+    MOUNT_DISK_RECORDS,
     MOUNT_WORDS
 };
 

@@ -11,7 +11,9 @@ int mount_pack(const struct mount_how *how, struct mount_request *ret, struct er
                                             [MOUNT_SUBPATH] = how->subpath,
                                             [MOUNT_TARGET] = how->target,
                                             [MOUNT_PROPAGATION] = how->propagation,
-                                            [MOUNT_DISK_DIR] = how->disk_dir ? how->disk_dir : ""};
+                                            [MOUNT_DISK_DIR] = how->disk_dir ? how->disk_dir : "",
+                                            [MOUNT_DISK_RECORDS] =
+                                                how->disk_records ? how->disk_records : ""};
     memset(ret, 0, sizeof *ret);
     for (size_t i = 0; i < MOUNT_WORDS; i++) {
         size_t n = strlen(words[i]);
@@ -38,6 +40,7 @@ void mount_unpack(struct mount_request *q, struct mount_how *ret) {
                               .propagation = q->words[MOUNT_PROPAGATION],
                               .target = q->words[MOUNT_TARGET],
                               .disk_dir = q->words[MOUNT_DISK_DIR],
+                              .disk_records = q->words[MOUNT_DISK_RECORDS],
                               .volume = q->volume,
                               .fills = q->fills,
                               .creates = q->creates,

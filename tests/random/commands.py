@@ -25,7 +25,7 @@ NOT_STEPS = {
     "backup passphrase": "it changes no data, and deriving the keys costs several CPU seconds",
     "image load": "it only adds images",
     "volume create, network create, network rm, secret create, secret rm": "the app uses no external resources",
-    "data rm": "it only gives up copies that no service uses",
+    "data rm, snapshot prune": "they only give up copies that no service uses",
     "node label": "the app has no placement constraints",
     "tenant create, tenant update, tenant lock, tenant unlock, tenant rm": "the app has a bind mount, so it cannot belong to a tenant",
     "sandbox env": "it only creates a token",

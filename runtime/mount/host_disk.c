@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "host_path_mount.h"
+#include "host_disk.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -13,8 +13,6 @@
 #include "proto/base/fd.h"
 #include "proto/base/str.h"
 #include "proto/base/subpath.h"
-
-#define RECORDS "host-paths"
 
 static bool is_mount_point(const char *path) {
     struct statx sx;
@@ -41,18 +39,17 @@ static void find_mount_point(const char *path, char ret[static PATH_MAX]) {
 }
 
 /* A full disk must not keep a container from starting, and the next start retries. */
-static void record_mount_point(const struct paths *p, const char *record, const char *mount_point) {
-    char dir[PATHS_FULL_MAX];
+static void record_mount_point(const char *records, const char *record, const char *mount_point) {
     (void) unlink(record);
-    if (!*mount_point || fd_mkdirs(AT_FDCWD, paths_state(p, RECORDS, dir), 0700) < 0) return;
+    if (!*mount_point || fd_mkdirs(AT_FDCWD, records, 0700) < 0) return;
 
-    auto_fd int records = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (records >= 0 && symlink(mount_point, record) == 0) (void) fsync(records);
+    auto_fd int dir = open(records, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (dir >= 0 && symlink(mount_point, record) == 0) (void) fsync(dir);
 }
 
-int host_path_mount_check(const struct paths *p, const char *path, struct err *err) {
-    char record[PATHS_FULL_MAX + 32], was[PATH_MAX] = "", now[PATH_MAX];
-    snprintf(record, sizeof record, "%s/" RECORDS "/%016llx", p->state,
+int host_disk_check(const char *path, const char *records, struct err *err) {
+    char record[PATH_MAX], was[PATH_MAX] = "", now[PATH_MAX];
+    snprintf(record, sizeof record, "%s/%016llx", records,
              (unsigned long long) str_hash(path, strlen(path)));
     (void) !readlink(record, was, sizeof was - 1);
     find_mount_point(path, now);
@@ -65,6 +62,6 @@ int host_path_mount_check(const struct paths *p, const char *path, struct err *e
                        "no disk is mounted at %.80s: mount it, or start without it after `rm %s`",
                        was, record);
 
-    record_mount_point(p, record, now);
+    record_mount_point(records, record, now);
     return 0;
 }
