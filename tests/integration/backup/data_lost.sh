@@ -64,7 +64,7 @@ case_later_backup_does_not_resolve_it() {
     expect_code 0 orlop -p shop exec -T global sh -c 'echo reinitialized >/data/word'
     expect_output 1 incomplete orlop backup run
     restore_and_accept global --from 2
-    restore_and_accept global host --from 2
+    restore_and_accept global host waiting --from 2
     expect_output 0 reinitialized orlop -p shop exec -T global cat /data/word
     expect "the losses" 4 "$(orlop data ls shop | grep -c ' lost ')"
 }

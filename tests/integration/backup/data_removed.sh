@@ -136,11 +136,11 @@ case_snapshots_stay_until_they_are_pruned() {
     restore_snapshot
     expect "the newest" 6 "$(get /data/word)"
 
-    expect_code 0 o snapshot create --name loop-by-hand
+    expect_code 0 o snapshot create --name by-hand
     expect_output 0 '^loop-removed-' o snapshot prune --force
     expect_empty "snapshots" snapshots
-    expect_output 0 '^loop-by-hand$' o snapshot ls -q
-    expect_output 0 '^[a-z-]*-removed-' o snapshot ls -q # of the other apps
+    expect_output 0 '^by-hand$' o snapshot ls -q
+    expect_output 0 '^[a-z-]*-removed-' on 1 orlop snapshot ls -q # of the other apps
 }
 case_image_can_be_removed() {
     app=built

@@ -1,5 +1,5 @@
 #!/bin/bash
-# An app starts without its data disk, as after a reboot. Backups keep the disk's data until the user accepts the change.
+# A user starts an app without its data disk. Backups keep the disk's data until the user accepts the change.
 # shellcheck source=tests/lib/node.sh
 . "$(dirname "$0")/../../lib/node.sh"
 # shellcheck source=tests/lib/backup.sh
@@ -25,6 +25,8 @@ case_variables+=(remedy)
 case_backup_keeps_the_disk() {
     expect_code 0 orlop stop
     expect_code 0 umount disk
+    expect_output 6 'no disk is mounted' orlop up
+    expect_code 0 eval "$(grep -m1 -o '`rm [^`]*' <<<"$out" | tr -d '`')"
     expect_code 0 orlop up
     expect_code 0 orlop exec -T db sh -c 'echo initialized >/data/word'
     expect_output 1 "incomplete: mail: .*/disk is no longer mounted" orlop backup run
