@@ -40,6 +40,7 @@ case_only_copy_blocks_the_removal() {
     machine_boot 1
     eventually '^third@.* m2 +node down' o data ls
     expect_output 0 'incomplete result: node m2 is down' o image prune --force
+    expect_code 0 o node demote m2
     expect_output 1 'only copy of .*image second@.*--force' o node rm m2
 }
 
@@ -49,7 +50,6 @@ case_drain_waits_for_the_copies() {
     expect_code 0 o node activate m1
     expect_output 0 '^m2 is empty$' o node drain m2
     kill_m2
-    expect_code 0 o node demote m2
     expect_code 0 o node rm m2
 
     expect_code 0 o image prune --all --force
