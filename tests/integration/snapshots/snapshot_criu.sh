@@ -35,7 +35,8 @@ services:
     configs: [{source: c, target: /config}]
     tty: \${TTY:-false}
     stdin_open: true
-  sibling: {image: busybox, command: [sleep, infinity], stop_signal: KILL, volumes: ["data:/data"], scale: "\${SIBLINGS:-0}"}
+    x-orlop: {backup: false} # so that another app that mounts the volume saves it
+  sibling: {image: busybox, command: [sleep, infinity], stop_signal: KILL, volumes: ["data:/data"], scale: "\${SIBLINGS:-0}", x-orlop: {backup: false}}
 volumes: {data: }
 configs: {c: {content: text}}
 YAML
@@ -174,7 +175,7 @@ expect_code 0 orlop snapshot copy five s3:store
 expect_match "a store gets no memory" 'not included: the memory' "$out"
 expect_code 0 orlop stop count
 expect_match "its own exit code" 'xited \(7\)' "$(orlop ps -a count)"
-expect_code 0 orlop restore --from five --no-snapshot --yes
+expect_code 0 orlop restore --from five --no-snapshot --yes --allow starts-stopped:count
 counts_to 6
 has_lasted
 kill_role keeper
