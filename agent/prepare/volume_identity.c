@@ -66,7 +66,9 @@ static enum verdict compare_with_record(const struct found_directory *now,
     const int64_t born_ms = (int64_t) (record->current.birth_ns / 1000000);
     const int64_t since_ms =
         record->current_since_unix_ms ? record->current_since_unix_ms : born_ms;
-    return now->changed_unix_ms < since_ms ? OUTDATED : COPY;
+    /* A tool that writes the disk's image, such as `mkfs -d`, also copies the change time. */
+    const bool was_created_since = (int64_t) (now->id.birth_ns / 1000000) >= since_ms;
+    return now->changed_unix_ms < since_ms && !was_created_since ? OUTDATED : COPY;
 }
 
 /* --- the volumes that are missing now -------------------------------------------------------- */
