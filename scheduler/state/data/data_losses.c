@@ -35,9 +35,9 @@ static bool service_waits_for(const struct state *s, const Orlop__DataEntry *e) 
 }
 
 /* An unresolved earlier loss keeps its time. */
-static int record_loss(struct state *s, Orlop__DataEntry e) {
+static int record_loss(struct state *s, Orlop__DataEntry e, bool awaited) {
     char key[DATA_KEY_MAX];
-    e.awaited = service_waits_for(s, &e);
+    e.awaited = awaited;
     e.task = "";
     e.node_away = false;
     e.lost = e.diverged = true;
@@ -56,7 +56,9 @@ int data_losses_on_node_disk_lost(struct state *s, const struct data_list *befor
         /* Host paths are outside the state directory, so they stay in the inventory. */
         if (data_is_loss(&e) || (on_host && (e.diverged || !data_deployed_app(s, e.app))))
             r = data_records_add(s, &e);
-        if (!r && needs_loss_record(before->v[i])) r = record_loss(s, *before->v[i]);
+        /* They usually survive, as when a state backup is restored on a reinstalled Orlop, so no service waits for them. */
+        if (!r && needs_loss_record(before->v[i]))
+            r = record_loss(s, *before->v[i], !on_host && service_waits_for(s, before->v[i]));
     }
     return r;
 }
@@ -66,7 +68,7 @@ int data_losses_on_node_removed(struct state *s, const struct node *n) {
     int r = data_list(s, (struct data_filter){.node = n->name}, &list);
     for (size_t i = 0; !r && i < list.n; i++)
         if (needs_loss_record(list.v[i]) && service_waits_for(s, list.v[i]))
-            r = record_loss(s, *list.v[i]);
+            r = record_loss(s, *list.v[i], true);
     return r;
 }
 

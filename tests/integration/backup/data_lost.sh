@@ -1,5 +1,5 @@
 #!/bin/bash
-# A node returns without its state. Services wait for their data. The loss is a problem, and its last backup does not expire.
+# A node returns without its state. Services wait for the data that was there. The loss is a problem, and its last backup does not expire.
 # shellcheck source=tests/lib/node.sh
 . "$(dirname "$0")/../../lib/node.sh"
 # shellcheck source=tests/lib/backup.sh
@@ -31,7 +31,7 @@ expect_code 0 orlop backup run
 node_stop >/dev/null
 rm -r "${ORLOP_STATE_DIR:?}"/{agent,tasks,volumes,volume-ids} shop/files
 node_start >/dev/null
-for service in global stateless; do eventually '^$' orlop -p shop exec -T $service ls /data; done
+for service in global host stateless; do eventually '^$' orlop -p shop exec -T $service ls /data; done
 
 case_loss_is_reported() {
     eventually '^anonymous cache global host$' lost .service
@@ -40,8 +40,7 @@ case_loss_is_reported() {
 
 case_services_wait() {
     eventually 'lost anonymous volumes of shop-anonymous-1 with node' orlop -p shop why anonymous
-    eventually "lost host path $test_dir/shop/files with node" orlop -p shop why host
-    expect "running services" "global stateless" "$(orlop -p shop ps --status running --format '{{.Service}}' | sort | xargs)"
+    expect "running services" "global host stateless" "$(orlop -p shop ps --status running --format '{{.Service}}' | sort | xargs)"
 }
 
 case_surviving_host_path_is_accepted() {
@@ -61,7 +60,7 @@ restore_and_accept() {
 
 # The backup also has an earlier copy of the named volume, which must not make the rest count as old.
 case_later_backup_does_not_resolve_it() {
-    expect_code 0 orlop -p shop exec -T global sh -c 'echo reinitialized >/data/word'
+    for service in global host; do expect_code 0 orlop -p shop exec -T $service sh -c 'echo reinitialized >/data/word'; done
     expect_output 1 incomplete orlop backup run
     restore_and_accept global --from 2
     restore_and_accept global host waiting --from 2
@@ -70,7 +69,6 @@ case_later_backup_does_not_resolve_it() {
 }
 
 case_undone_restore_does_not_resolve_it() {
-    expect_code 0 orlop -p shop exec -T host sh -c 'echo reinitialized >/data/word'
     touch gate/closed
     orlop restore shop global host --from 1 --wait-timeout 1 # it stays open, because host exits
     eventually precious cat shop/files/word
