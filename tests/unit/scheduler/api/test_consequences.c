@@ -54,7 +54,7 @@ static const char *const without_consequences[] = {
     "source-sync", "source-promote",
 
     /* They have a plan of their own, and need `force` for the data that it names. */
-    "service-failover", "member-recover", "restore", "backup-restore"};
+    "service-failover", "member-recover", "restore", "restore-plan", "backup-restore"};
 
 static const ProtobufCFieldDescriptor *field_of(const ProtobufCMessageDescriptor *m,
                                                 const char *name) {
