@@ -238,6 +238,7 @@ static const struct row {
     ROW(MEMBER_RECOVER, member_recover_request),
     ROW(BACKUP, empty),
     ROW(RESTORE, restore_request),
+    ROW(RESTORE_PLAN, restore_request),
     ROW(FOR_TENANT, for_tenant),
     ROW(FOR_MEMBER, for_member),
     ROW(FOR_TASK, for_task),

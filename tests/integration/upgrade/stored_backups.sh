@@ -46,11 +46,16 @@ roll_back() {
     expect_code 0 orlop restore --from "$1" --no-snapshot --yes "${options[@]}"
     compare_data "${directories[@]}"
 }
+# restore_state_file ARGUMENT...: if the backup has a record of the anonymous volumes, the app waits until their loss is accepted.
+restore_state_file() {
+    expect_code 0 orlop restore "$@"
+    wait_until 60 eval 'container_process || orlop data rm --node first saved-db-1' || fail "$(orlop why db 2>&1)"
+}
 # A state backup has no images or volumes.
 start_from_state_backup() {
     mv node/{images,volumes} "$ORLOP_STATE_DIR"
     node_start
-    expect_code 0 orlop restore state.plain
+    restore_state_file state.plain
     compare_state
 }
 
@@ -62,7 +67,7 @@ restore_state() {
         [ "$key" = identity ] && option=--identity || option=--passphrase-file
         expect_code 0 orlop down
         expect_code 0 orlop secret rm password
-        expect_code 0 orlop restore "$option" "$key" "state.$key"
+        restore_state_file "$option" "$key" "state.$key"
         compare_state
     done
 }
