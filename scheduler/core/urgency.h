@@ -14,7 +14,7 @@ enum urgency {
     URGENCY_VITAL,      /* ends an outage, removes something, or revokes access */
 };
 
-/* The urgency that E declares, whoever has sent it. */
+/* The urgency that E declares, regardless of its sender. */
 enum urgency urgency_of_entry(const struct state *s, const Orlop__Entry *e);
 /* Returns the highest urgency of ENTRIES: one plan covers several apps, and none may delay another's removal. */
 enum urgency urgency_of(const struct state *s, Orlop__Entry *const *entries, size_t n);
