@@ -66,10 +66,11 @@ static void add(void *, const Orlop__Problem *found, int64_t delay_ms) {
     assert_int_equal(problem_table_add(&table, &m, delay_ms, sc.now_ms), 0);
 }
 
-#define KIND(name) (UINT64_C(1) << PROBLEM_##name)
+typedef unsigned _BitInt(PROBLEM__KINDS) kind_set;
+#define KIND(name) ((kind_set) 1 << PROBLEM_##name)
 
 /* Replaces the problems of n1 and web with KINDS. Two passes, because a cause may be found after its follower. */
-static void find(uint64_t kinds) {
+static void find(kind_set kinds) {
     const struct problem_sink to = {.add = add, .now_ms = sc.now_ms};
     for (int pass = 0; pass < 2; pass++) {
         for (enum problem_kind k = 0; k < PROBLEM__KINDS; k++) {
@@ -93,7 +94,7 @@ static void tick(bool adopt) {
 }
 
 /* The messages, each followed by "|", while KINDS last for SECONDS. */
-static const char *during(unsigned seconds, uint64_t kinds) {
+static const char *during(unsigned seconds, kind_set kinds) {
     buf_reset(&sent);
     for (unsigned i = 0; i < seconds; i++, sc.now_ms += 1000) {
         find(kinds);
@@ -167,7 +168,7 @@ static void test_a_lone_problem_reads_like_its_events(void **) {
 }
 
 static void test_one_message_for_each_phase(void **) {
-    const uint64_t node = KIND(NODE_DOWN) | KIND(SCHEDULER_DOWN), rest = KIND(STANDBY_MISSING);
+    const kind_set node = KIND(NODE_DOWN) | KIND(SCHEDULER_DOWN), rest = KIND(STANDBY_MISSING);
     scenario__lines(&sc, "$ down n1");
     assert_string_equal(during(5, KIND(SCHEDULER_DOWN)), "");
     assert_string_equal(during(5, node), "");
@@ -183,7 +184,7 @@ static void test_one_message_for_each_phase(void **) {
 }
 
 static void test_a_blocked_failover_is_news(void **) {
-    const uint64_t outage = KIND(NODE_DOWN) | KIND(UNAVAILABLE);
+    const kind_set outage = KIND(NODE_DOWN) | KIND(UNAVAILABLE);
     scenario__lines(&sc, "$ down n1");
     assert_one_message(during(20, outage), "[critical] outage");
     assert_non_null(strstr(during(20, outage | KIND(FAILOVER_BLOCKED)), "orlop failover -p a web"));
