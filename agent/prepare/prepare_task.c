@@ -36,6 +36,7 @@
 #include "runtime/container/cgroup.h"
 #include "runtime/container/prepare.h"
 #include "runtime/keeper/client.h"
+#include "runtime/linux/migration_hold.h"
 #include "runtime/linux/reserve.h"
 #include "runtime/net/net.h"
 
@@ -448,8 +449,22 @@ static void add_memory(const struct prepare *p) {
         prepare_memory_save_resume_result(p->in->paths, p->in->task->task, why.text);
 }
 
+static int check_not_being_migrated(const struct prepare_input *in, struct err *err) {
+    char path[PATHS_FULL_MAX + TENANT_FULL_MAX];
+    const char *app = in->task->app;
+    snprintf(path, sizeof path, "%s/" MIGRATIONS_DIR "/" MIGRATION_HOLD_FORMAT, in->paths->state,
+             app);
+    if (access(path, F_OK) < 0) return 0;
+
+    return err_say(err, -ENODATA,
+                   "its volumes are not yet copied from Docker: run `orlop migrate %.64s` again, "
+                   "or with --undo",
+                   app);
+}
+
 static int run(struct prepare *p, struct err *err) {
-    int r = read_images(p, p->in->has_run, err);
+    int r = check_not_being_migrated(p->in, err);
+    if (r == 0) r = read_images(p, p->in->has_run, err);
     if (r == 0) r = find_devices(p, err);
     if (r == 0) r = set_identity(p, err);
     if (r == 0) r = make_private(p, err);

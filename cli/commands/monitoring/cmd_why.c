@@ -32,15 +32,15 @@ static int explain(struct client *c, char *app, const char *subject, struct aren
 }
 
 /* `orlop migrate` makes the containers stopped, and only its journal on this machine knows that. The scheduler's
- * advice would start them on half a copy. */
+ * advice, to start them, would fail. */
 static void correct_for_move(Orlop__WhyAnswer *why, const char *app, struct arena *a) {
     for (size_t i = 0; i < why->n_lines; i++) {
         const char *line = why->lines[i], *advice = strstr(line, ": stopped by `orlop stop`");
         if (!advice || !str_starts(line, app) || line[strlen(app)] != '-') continue;
-        auto_free char *text = need(
-            mem_printf("%.*s: `orlop migrate` has not copied all volumes yet: do not start it. If "
-                       "it was interrupted, run `orlop migrate %s` again, or with --undo",
-                       (int) (advice - line), line, app));
+        auto_free char *text =
+            need(mem_printf("%.*s: `orlop migrate` has not copied all volumes yet. If "
+                            "it was interrupted, run `orlop migrate %s` again, or with --undo",
+                            (int) (advice - line), line, app));
         why->lines[i] = need(arena_strdup(a, text));
         why->healthy = false;
     }

@@ -10,8 +10,8 @@
 
 #include "inventory.h"
 #include "proto/base/fd.h"
+#include "runtime/linux/migration_hold.h"
 
-#define JOURNAL_DIR "migrations"
 #define SUFFIX ".json"
 enum { JOURNAL_MAX = 16 << 20 };
 
@@ -48,8 +48,11 @@ static int lock_journal(struct journal *j, const char *name) {
 
 int journal_open(struct journal *j, const struct paths *p, const char *name) {
     char path[PATHS_FULL_MAX];
-    *j = (struct journal){.folder = -1, .lock = -1, .file = need(mem_printf("%s" SUFFIX, name))};
-    int r = fd_mkdirs(AT_FDCWD, paths_state(p, JOURNAL_DIR, path), 0700);
+    *j = (struct journal){.folder = -1,
+                          .lock = -1,
+                          .file = need(mem_printf("%s" SUFFIX, name)),
+                          .hold_file = need(mem_printf(MIGRATION_HOLD_FORMAT, name))};
+    int r = fd_mkdirs(AT_FDCWD, paths_state(p, MIGRATIONS_DIR, path), 0700);
     if (r == 0 && (j->folder = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0) r = -errno;
     if (r == 0) r = lock_journal(j, name);
     if (r == 0) r = read_journal(j, j->file);
@@ -60,19 +63,27 @@ void journal_close(struct journal *j) {
     fd_close(&j->folder);
     fd_close(&j->lock);
     mem_free(steal_ptr(&j->file));
+    mem_free(steal_ptr(&j->hold_file));
     json_decref(steal_ptr(&j->steps));
 }
 
+static int write_phase(struct journal *j, enum phase phase) {
+    if (phase == PHASE_NONE)
+        return unlinkat(j->folder, j->file, 0) < 0 || fsync(j->folder) < 0 ? -errno : 0;
+
+    create_set(j->steps, "Phase", json_string(phase_words[phase]));
+    if (phase == PHASE_STARTING) create_set(j->steps, "Started", json_true());
+    auto_free char *text = need(json_dumps(j->steps, JSON_INDENT(1)));
+    return fd_replace_file(j->folder, j->file, text, strlen(text), 0600);
+}
+
+/* The order leaves no hold without a journal, which no command would remove. */
 int journal_save_phase(struct journal *j, enum phase phase) {
-    int r;
-    if (phase == PHASE_NONE) {
-        r = unlinkat(j->folder, j->file, 0) < 0 || fsync(j->folder) < 0 ? -errno : 0;
-    } else {
-        create_set(j->steps, "Phase", json_string(phase_words[phase]));
-        if (phase == PHASE_STARTING) create_set(j->steps, "Started", json_true());
-        auto_free char *text = need(json_dumps(j->steps, JSON_INDENT(1)));
-        r = fd_replace_file(j->folder, j->file, text, strlen(text), 0600);
-    }
+    const bool ends_hold = phase == PHASE_STARTING || phase == PHASE_NONE;
+    int r = ends_hold && unlinkat(j->folder, j->hold_file, 0) < 0 && errno != ENOENT ? -errno : 0;
+    if (r == 0) r = write_phase(j, phase);
+    if (r == 0 && phase == PHASE_STOPPING)
+        r = fd_replace_file(j->folder, j->hold_file, "", 0, 0600);
     if (r < 0) return cli_fail(EXIT_FAILED, "write the journal %s: %s", j->file, err_text(r));
     j->phase = phase;
     return 0;
@@ -81,7 +92,7 @@ int journal_save_phase(struct journal *j, enum phase phase) {
 json_t *journal_list_app_phases(const struct paths *p) {
     char path[PATHS_FULL_MAX];
     json_t *all = need(json_object());
-    DIR *d = opendir(paths_state(p, JOURNAL_DIR, path));
+    DIR *d = opendir(paths_state(p, MIGRATIONS_DIR, path));
     for (const struct dirent *e; d && (e = readdir(d));) {
         struct journal one = {.folder = dirfd(d)};
         if (str_ends(e->d_name, SUFFIX) && read_journal(&one, e->d_name) == 0 && one.phase)

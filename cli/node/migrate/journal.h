@@ -24,7 +24,7 @@ enum phase {
 
 struct journal {
     int folder, lock;
-    char *file;
+    char *file, *hold_file; /* migration_hold.h */
     enum phase phase;
     json_t *steps; /* NULL: none */
 };

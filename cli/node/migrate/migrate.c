@@ -149,8 +149,8 @@ static int check_stopped_in_docker(const struct move *m) {
         m->name, m->name);
 }
 
-/* Detects an `orlop up` or `start` on partly copied volumes. Copying again would empty volumes that
- * are in use, and a rollback must keep what the app wrote. */
+/* Only this node refuses to start the app meanwhile (migration_hold.h). Copying again would empty volumes that are in
+ * use, and a rollback must keep what the app wrote. */
 static int check_not_started_in_orlop(struct move *m) {
     bool ran = schema_flag(m->journal.steps, "Started");
     int r = ran ? 0 : orlop_side_has_run(m->cli, m->journal.steps, &ran);

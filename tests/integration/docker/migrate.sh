@@ -78,19 +78,19 @@ killed_and_undone() {
     expect_empty "apps and volumes" eval 'orlop app ls -q && orlop volume ls -q'
 }
 
-# Somebody starts the half of it that is there. What that writes is neither copied over, nor removed.
+# Nothing starts on a part of the volumes.
 started_by_hand() {
-    local again
-    for again in yes no; do
-        killed_at cp "$old/." orlop migrate notes && says 'interrupted, it stays down'
-        expect_code 0 orlop why && says 'notes-db-1: .*do not start it.*orlop migrate notes'
-        quiet orlop up db
-        quiet orlop exec db touch /data/written
-        if [ $again = yes ]; then expect_code 1 orlop migrate notes && says 'before its volumes were fully copied'; fi
-        expect_code 0 orlop migrate --undo notes && says "remains in Orlop's volumes:.* notes_data"
-        [ -e "$(folder orlop)/written" ] || fail "what was written is gone"
-        quiet orlop volume prune -af
-    done
+    killed_at cp "$old/." orlop migrate notes && says 'interrupted, it stays down'
+    expect_code 0 orlop why && says 'notes-db-1: .*not copied all volumes.*orlop migrate notes'
+    orlop up db >/dev/null 2>&1 && fail "up has succeeded"
+    eventually 'not yet copied from Docker.*orlop migrate notes' orlop why
+    expect_empty "running containers" orlop ps --status running -q
+
+    expect_code 0 orlop migrate notes
+    wait_until 60 has greeting hello orlop exec db || fail "the data has not arrived"
+    wait_until 60 has kept too orlop exec cache || fail "the anonymous volume has not arrived"
+    expect_code 0 orlop migrate --undo notes
+    quiet orlop volume prune -af
 }
 
 # As a container could that has the project's folder: after the plan, before it stops.
