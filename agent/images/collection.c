@@ -37,13 +37,22 @@ void collection_schedule_init(struct collection_schedule *s) {
     list_init(&s->waiters);
 }
 
-void collection_record_arrival(struct agent_images *a, int result, bool is_of_tenant) {
-    a->schedule.arrivals += result >= 0;
-    a->schedule.needs_space |= result == -ENOSPC && !is_of_tenant;
+void collection_record_arrival(struct agent_images *a, int result, uint64_t needed_bytes,
+                               bool is_of_tenant) {
+    struct collection_schedule *s = &a->schedule;
+    s->arrivals += result >= 0;
+    if (result != -ENOSPC || is_of_tenant) return;
+
+    if (!s->needs_space || needed_bytes < s->needed_bytes) s->needed_bytes = needed_bytes;
+    s->needs_space = true;
+}
+
+static bool is_needed_by_build(const struct agent_images *a) {
+    return a->paths && build_space_is_requested(a->paths);
 }
 
 static bool needs_space(const struct agent_images *a) {
-    return a->schedule.needs_space || (a->paths && build_space_is_requested(a->paths));
+    return a->schedule.needs_space || is_needed_by_build(a);
 }
 
 bool agent_images_wants_collection(const struct agent_images *a) {
@@ -82,6 +91,7 @@ void collection_begin(struct collection *c, struct agent_images *a,
     *c = (struct collection){.request = q,
                              .requested_unix_ms = clock_unix_ms(),
                              .needs_space = needs_space(a),
+                             .needed_bytes = is_needed_by_build(a) ? 0 : s->needed_bytes,
                              .reclaimed = ORLOP__RECLAIMED__INIT};
     s->last_ms = clock_mono_ms();
     s->arrivals = 0;
@@ -107,11 +117,12 @@ struct run {
     const struct agent_images *owner;
     struct image_prune prune;
     struct image_removed *removed;
+    bool frees_all; /* for a pull, an import or a build that has failed */
     struct err *err;
 };
 
 static bool is_short_of_space(const struct run *x) {
-    return x->collection->needs_space || is_nearly_full(x->owner);
+    return x->frees_all || is_nearly_full(x->owner);
 }
 
 static bool is_short_or_mostly_used(const struct run *x) {
@@ -147,7 +158,7 @@ static int evict_while(struct run *x, enum image_garbage garbage,
     const uint64_t freed_before = x->removed->freed_bytes;
     int r = 1;
     while (r > 0 && is_needed(x)) {
-        r = remove_garbage(x, garbage, !x->collection->needs_space);
+        r = remove_garbage(x, garbage, !x->frees_all);
         if (r > 0) *count += (uint32_t) r;
     }
     x->collection->reclaimed.image_bytes += x->removed->freed_bytes - freed_before;
@@ -172,7 +183,48 @@ static bool must_drop_logs(const struct run *x) {
 
     const bool is_tight =
         disk_level(&disk) != DISK_OK || disk.free_bytes < DISK_IMAGE_RESERVE_BYTES;
-    return disk.free_bytes < DISK_RESERVE_BYTES || (x->collection->needs_space && is_tight);
+    return disk.free_bytes < DISK_RESERVE_BYTES || (x->frees_all && is_tight);
+}
+
+static int list_garbage(const struct run *x, enum image_garbage garbage, struct strv *digests) {
+    struct image_removed listed = {0};
+    struct image_prune p = x->prune;
+    p.garbage = garbage;
+    p.dry_run = true;
+    int r = image_prune(x->owner->store, &p, &listed, NULL);
+    if (r == 0) r = append_all(digests, &listed.deleted);
+    image_removed_fini(&listed);
+    return r;
+}
+
+/* An upper bound, because it includes the layers that they share with other images. */
+static int measure_evictable_images(const struct run *x, uint64_t *ret) {
+    auto_strv struct strv digests = {0};
+    int r = list_garbage(x, IMAGE_GARBAGE_UNUSED, &digests);
+    if (r == 0) r = list_garbage(x, IMAGE_GARBAGE_OLD_RELEASE, &digests);
+    if (r < 0) return r;
+
+    struct image_group group = {.digests = digests.v, .n_digests = digests.n};
+    struct image_usage *each;
+    size_t n;
+    uint64_t total_bytes;
+    r = image_usage(x->owner->store, &group, 1, &each, &n, &total_bytes, NULL);
+    if (r < 0) return r;
+
+    image_usage_free(each, n);
+    *ret = group.usage.own_bytes + group.usage.shared_bytes;
+    return 0;
+}
+
+/* A built image cannot be had again, so none goes for a pull that would fail anyway. */
+static bool could_free_enough(const struct run *x) {
+    const uint64_t needed_bytes = x->collection->needed_bytes;
+    uint64_t image_bytes;
+    if (!needed_bytes || !x->owner->paths || measure_evictable_images(x, &image_bytes) < 0)
+        return true;
+
+    return read_disk(x->owner).free_bytes + build_cache_bytes(x->owner->paths) + image_bytes >=
+           needed_bytes;
 }
 
 static int run_steps(struct run *x) {
@@ -183,8 +235,9 @@ static int run_steps(struct run *x) {
     (void) trim_build_cache(paths, build_cache_expire);
     int r = remove_garbage(x, IMAGE_GARBAGE_EXPIRED, false);
 
-    if (is_short_of_space(x))
+    if (x->collection->needs_space || is_nearly_full(x->owner))
         reclaimed->partial_bytes = image_store_remove_partials(x->owner->store);
+    x->frees_all = x->collection->needs_space && could_free_enough(x);
     if (is_short_of_space(x))
         reclaimed->build_cache_bytes = trim_build_cache(paths, build_cache_remove);
     if (r >= 0)

@@ -11,13 +11,14 @@
 
 /* When the next collection is due. */
 struct collection_schedule {
-    int64_t last_ms;     /* monotonic */
-    size_t arrivals;     /* images since then */
-    size_t held;         /* images that the leader listed then */
-    unsigned running;    /* collections */
-    bool has_run;        /* since the agent started */
-    bool needs_space;    /* a pull or an import has failed for lack of it */
-    struct list waiters; /* struct space_waiter */
+    int64_t last_ms;       /* monotonic */
+    size_t arrivals;       /* images since then */
+    size_t held;           /* images that the leader listed then */
+    unsigned running;      /* collections */
+    bool has_run;          /* since the agent started */
+    bool needs_space;      /* a pull or an import has failed for lack of it */
+    uint64_t needed_bytes; /* the least free space that would help one of those; 0: unknown */
+    struct list waiters;   /* struct space_waiter */
 };
 
 struct space_waiter {
@@ -28,8 +29,10 @@ struct space_waiter {
 };
 
 void collection_schedule_init(struct collection_schedule *s);
-/* Call when a pull, an import or a transfer has ended. TENANT's failures free nothing, because any tenant could cause them. */
-void collection_record_arrival(struct agent_images *a, int result, bool is_of_tenant);
+/* Call when a pull, an import or a transfer has ended. NEEDED_BYTES is the free space that it needs after -ENOSPC, or 0 if
+ * that is unknown. A tenant's failures free nothing, because any tenant could cause them. */
+void collection_record_arrival(struct agent_images *a, int result, uint64_t needed_bytes,
+                               bool is_of_tenant);
 /* Calls DONE once, after a collection that has freed all it can, or a timeout. Follows an arrival that gave -ENOSPC. */
 void collection_await_space(struct agent_images *a, struct space_waiter *w, void (*done)(void *ctx),
                             void *ctx);
@@ -41,6 +44,7 @@ struct collection {
     const Orlop__ImagePruneRequest *request;
     int64_t requested_unix_ms;
     bool needs_space;
+    uint64_t needed_bytes;
     Orlop__Reclaimed reclaimed;
 };
 void collection_begin(struct collection *c, struct agent_images *a,

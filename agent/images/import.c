@@ -229,7 +229,7 @@ static void answer(struct import *m) {
 static void on_done(void *ctx) {
     struct import *m = ctx;
     m->finished = true;
-    collection_record_arrival(m->owner, m->result, m->place.owner.set);
+    collection_record_arrival(m->owner, m->result, 0, m->place.owner.set);
     drop_pending(m);
     end_input(m);
     if (m->over)

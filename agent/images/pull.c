@@ -45,7 +45,8 @@ struct pull {
     struct err err;
     struct image_info info;
     bool remote;
-    bool name_moved; /* the name was new here, or referred to another image */
+    uint64_t needed_bytes; /* of free space, if it has failed for that; 0: unknown */
+    bool name_moved;       /* the name was new here, or referred to another image */
 
     uv_mutex_t mutex; /* guards the rest */
     struct layer layers[IMAGE_LAYERS_MAX];
@@ -132,6 +133,8 @@ static int pull_image(struct pull *p) {
     if (!p->request.name ||
         image_resolve(p->owner->store, p->request.name, before, &(struct err){0}) < 0)
         *before = '\0';
+    p->needed_bytes = 0;
+    p->request.ret_needed_bytes = &p->needed_bytes;
     int r = image_pull(p->owner->store, &p->request, &p->info, &p->err);
     p->name_moved = r >= 0 && !p->request.unnamed && !str_eq(before, p->info.digest);
     return r;
@@ -197,7 +200,7 @@ static bool await_space(struct pull *p) {
 static void on_done(void *ctx) {
     struct pull *p = ctx;
     if (!p->ask && !p->push && !p->try_login) {
-        collection_record_arrival(p->owner, p->result, p->place.owner.set);
+        collection_record_arrival(p->owner, p->result, p->needed_bytes, p->place.owner.set);
         if (await_space(p)) return;
     }
 

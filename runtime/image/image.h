@@ -176,6 +176,8 @@ struct image_pull_request {
     bool unnamed;             /* do not tag the image with the name */
     bool keep_name;           /* image_resolve_remote: change nothing in the store */
     struct image_quota share; /* the pulling tenant, if any, and its quota */
+    uint64_t *
+        ret_needed_bytes; /* optional; if the download cannot fit, gets the free space that it needs */
     /* Progress and cancellation callbacks, run on the calling thread. A true `stopped` gives -ECANCELED. */
     void (*say)(void *ctx, const struct image_pull_event *n);
     bool (*stopped)(void *ctx);
@@ -269,6 +271,7 @@ struct image_prune {
 
     enum image_garbage garbage;
     bool oldest_only; /* of that class, only the least recently used */
+    bool dry_run;     /* only list them */
     /* Optional: digest -> int64_t, the Unix time in ms since which only old releases use it. The store remembers these. */
     const struct map *superseded;
 };

@@ -183,7 +183,7 @@ static int remove_from_index(struct image_store *s, const struct image_prune *p,
     if (r == 0) r = list_selected(&x, &w, out);
     if (r < 0)
         (void) err_set(err, r, "cannot remove images");
-    else if (update_entries(&x, &w, p))
+    else if (!p->dry_run && update_entries(&x, &w, p))
         r = image__store_swap(s, &x, err);
     image__index_fini(&x);
     survey_fini(&w);
@@ -197,7 +197,7 @@ int image_prune(struct image_store *s, const struct image_prune *p, struct image
     pthread_mutex_lock(&s->mutex);
     int r = remove_from_index(s, p, &out, err);
     pthread_mutex_unlock(&s->mutex);
-    if (r == 0 && out.deleted.n) r = image__gc(s, &out.freed_bytes, err);
+    if (r == 0 && out.deleted.n && !p->dry_run) r = image__gc(s, &out.freed_bytes, err);
     pthread_mutex_unlock(&s->ingest);
 
     if (r < 0)

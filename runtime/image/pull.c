@@ -195,6 +195,8 @@ int pull__check_space(const struct pull *p, struct err *err) {
     const uint64_t free_bytes = (uint64_t) v.f_bavail * v.f_frsize, keep = s->limits.reserve_bytes;
     const uint64_t room = free_bytes > keep ? free_bytes - keep : 0;
     if (need <= room) return 0;
+
+    if (p->request->ret_needed_bytes) *p->request->ret_needed_bytes = need + keep;
     return err_say(err, -ENOSPC,
                    "its layers need %llu MiB, and the disk of %s has room for %llu; %llu MiB are "
                    "free, and pulls leave %llu; see `orlop system df`",

@@ -31,10 +31,10 @@ clean_up() {
     import busybox
 }
 
-# publish VERSION: shop:VERSION in the registry, with 10 MiB of its own. The node stores them twice.
+# publish VERSION [MIB]: shop:VERSION in the registry, with 10 MiB of its own. The node stores them twice.
 publish() {
     [ -d layout ] || skopeo copy -q --insecure-policy "oci-archive:$images/busybox.tar" oci:layout:base || fail "copy busybox"
-    head -c 10M /dev/urandom >payload
+    head -c "${2-10}M" /dev/urandom >payload
     umoci insert --image layout:base --tag "$1" payload /payload || fail "add a layer"
     registry_put plain 5001 "oci:layout:$1" "shop:$1"
 }
@@ -47,6 +47,12 @@ case_old_releases_give_way_to_a_pull() {
     for v in 1 2 3 4 5; do publish $v; done
     for v in 1 2 3 4; do expect_code 0 deploy_shop $v; done
     expect_output 0 '^shop +8[0-9.]+ ?Mi?B +8[0-9.]+ ?Mi?B' orlop system df
+
+    # Not even all of them would make room for this image.
+    publish large 70
+    leave_mib 258
+    expect_output 1 'its layers need 7[0-9] MiB' orlop pull localhost:5001/shop:large
+    expect "images" "$(echo localhost:5001/shop:{1,2,3,4})" "$(tags shop)"
 
     leave_mib 258 # not nearly full, but too little for the pull
     expect_code 0 deploy_shop 5
