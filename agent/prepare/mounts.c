@@ -411,7 +411,8 @@ static int add_docker_socket(struct mounts *m, const char *target, struct err *e
 }
 
 static int add_host_path(struct mounts *m, const Orlop__Mount *mount, struct err *err) {
-
+    const struct strv expected = {.v = m->in->task->expected_paths,
+                                  .n = m->in->task->n_expected_paths};
     if (m->vm) return microvm_add_bind(m->vm, mount, err);
     if (docker_socket_is(m->in->task->spec, mount)) return add_docker_socket(m, mount->target, err);
     if (*mount->source != '/')
@@ -424,6 +425,7 @@ static int add_host_path(struct mounts *m, const Orlop__Mount *mount, struct err
         .propagation = mount->propagation,
         .target = mount->target,
         .creates = mount->create_host_path,
+        .needs_files = !m->in->has_run && strv_has(&expected, mount->source),
         .recursive = !str_eq(mount->recursive, "disabled"),
         .writable_below = str_eq(mount->recursive, "writable"),
         .read_only = mount->read_only};

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "host_disk.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -64,4 +65,14 @@ int host_disk_check(const char *path, const char *records, struct err *err) {
 
     record_mount_point(records, record, now);
     return 0;
+}
+
+int host_disk_check_has_files(const char *path, struct err *err) {
+    auto_dir DIR *d = opendir(path);
+    if (d ? fd_next_entry(d) != NULL : errno != ENOENT) return 0;
+
+    return err_say(err, -ENODATA,
+                   "host path %.100s has lost its files: mount its disk, restore it, or run the "
+                   "`orlop data rm` command that `orlop status` shows",
+                   path);
 }

@@ -12,5 +12,7 @@
 /* Call before each use of the absolute PATH, which need not exist. RECORDS is the directory of the records.
  * -ENODATA: its file system is not mounted. */
 must_use int host_disk_check(const char *path, const char *records, struct err *err);
+/* For a path whose record was lost with the node's state. -ENODATA: it is missing, or an empty directory. */
+must_use int host_disk_check_has_files(const char *path, struct err *err);
 
 #endif

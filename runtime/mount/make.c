@@ -75,6 +75,7 @@ int mount_create_detached(const struct mount_how *how, int root, bool *ret_file,
         return prepare_filesystem(how->type, how->source, how->options, how->read_only, err);
     if (!str_empty(how->disk_records) && host_disk_check(how->source, how->disk_records, err) < 0)
         return -ENODATA;
+    if (how->needs_files && host_disk_check_has_files(how->source, err) < 0) return -ENODATA;
 
     char path[PATH_MAX];
     struct prepare_bind bind = {.source = replace_proc_self_with_pid1(how->source, path),

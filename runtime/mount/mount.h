@@ -22,6 +22,7 @@ struct mount_how {
     bool volume;                    /* the source is an existing volume directory */
     bool fills;                     /* populate it from the image if empty */
     bool creates;                   /* create a missing source directory */
+    bool needs_files;               /* for host_disk.h */
     bool recursive;                 /* with the mounts below */
     bool read_only, writable_below; /* writable_below exempts submounts from read_only */
 };
@@ -40,7 +41,7 @@ enum mount_word {
 
 struct mount_request {
     char words[MOUNT_WORDS][MOUNT_WORD_MAX];
-    bool volume, fills, creates, recursive, read_only, writable_below;
+    bool volume, fills, creates, needs_files, recursive, read_only, writable_below;
 };
 
 struct mount_response {

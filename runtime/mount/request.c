@@ -25,6 +25,7 @@ int mount_pack(const struct mount_how *how, struct mount_request *ret, struct er
     ret->volume = how->volume;
     ret->fills = how->fills;
     ret->creates = how->creates;
+    ret->needs_files = how->needs_files;
     ret->recursive = how->recursive;
     ret->read_only = how->read_only;
     ret->writable_below = how->writable_below;
@@ -44,6 +45,7 @@ void mount_unpack(struct mount_request *q, struct mount_how *ret) {
                               .volume = q->volume,
                               .fills = q->fills,
                               .creates = q->creates,
+                              .needs_files = q->needs_files,
                               .recursive = q->recursive,
                               .read_only = q->read_only,
                               .writable_below = q->writable_below};

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* The inventory of data for clients: its methods, and the problems of diverged copies and lost data. */
+#include <errno.h>
 #include <stdio.h>
 
 #include "list.h"
@@ -8,6 +9,7 @@
 #include "scheduler/problems/derive.h"
 #include "scheduler/state/data/data_inventory.h"
 #include "scheduler/state/data/data_list.h"
+#include "scheduler/state/data/data_losses.h"
 #include "scheduler/state/data/locality.h"
 #include "scheduler/state/data/volume_groups.h"
 #include "scheduler/state/rows.h"
@@ -66,7 +68,7 @@ static void report_loss(const struct problem_sink *to, const struct state *s, Or
     snprintf(remedy, sizeof remedy,
              "restore it from a snapshot or a complete backup, or %s with "
              "`orlop data rm --node %s %s%s%s`",
-             e.awaited ? "start with whatever files are there" : "keep the current files", e.node,
+             e.awaited ? "start with whatever files are there" : "accept the current files", e.node,
              quote, e.name, quote);
     const struct finding f = {
         .kind = PROBLEM_DATA_LOST, .node = e.node, .service = svc, .remedy = remedy};
@@ -156,6 +158,18 @@ static void report_problems_without_service(struct sched *s, const struct proble
         if (!service_of_record(&s->state, e)) report_diverged_record(to, &s->state, e, NULL);
 }
 
+static int add_expected_paths_to_task(const struct task *t, struct arena *a, Orlop__TaskSpec *out) {
+    const Orlop__Service *def = t->def->def;
+    if (!t->node || !def->n_mounts || !data_losses_find(t->node->state)) return 0;
+
+    out->expected_paths = arena_alloc(a, def->n_mounts * sizeof *out->expected_paths);
+    if (!out->expected_paths) return -ENOMEM;
+    for (size_t i = 0; i < def->n_mounts; i++)
+        if (data_losses_may_include_path(t, def->mounts[i]->source))
+            out->expected_paths[out->n_expected_paths++] = def->mounts[i]->source;
+    return 0;
+}
+
 static const struct method_binding data_methods[] = {
     {ORLOP__DATA_METHOD__DATA_LIST, .handler = api__data_list},
     {ORLOP__DATA_METHOD__DATA_REMOVE, .entry = ORLOP__ENTRY__WHAT_DATA_REMOVE},
@@ -165,6 +179,7 @@ static const struct method_binding data_methods[] = {
 const struct feature data_feature = {
     .methods = data_methods,
     .data_size = sizeof(struct data_leader),
+    .view_task = add_expected_paths_to_task,
     .service_status = pinned_add_service_note,
     .cluster_status = pinned_list_in_cluster_status,
     .app_problems = report_app_data_problems,

@@ -56,7 +56,8 @@ int data_losses_on_node_disk_lost(struct state *s, const struct data_list *befor
         /* Host paths are outside the state directory, so they stay in the inventory. */
         if (data_is_loss(&e) || (on_host && (e.diverged || !data_deployed_app(s, e.app))))
             r = data_records_add(s, &e);
-        /* They usually survive, as when a state backup is restored on a reinstalled Orlop, so no service waits for them. */
+        /* They usually survive, as when a state backup is restored on a reinstalled Orlop, so their node decides whether a
+         * service can start. */
         if (!r && needs_loss_record(before->v[i]))
             r = record_loss(s, *before->v[i], !on_host && service_waits_for(s, before->v[i]));
     }
@@ -151,6 +152,16 @@ static bool task_uses_entry(const struct task *t, const Orlop__DataEntry *e) {
 static bool is_being_restored(const struct state *s, const Orlop__DataEntry *e) {
     const Orlop__Swap *w = snaps_find_app_swap(s, e->app);
     return w && w->phase == ORLOP__SWAP__PHASE__STARTING && !w->back && swap_replaces_loss(w, e);
+}
+
+bool data_losses_may_include_path(const struct task *t, const char *path) {
+    const struct state *s = t->service->app->state;
+    map_each (const Orlop__DataEntry, e, &s->data_diverged)
+        if (data_is_loss(e) && e->kind == DATA_KIND(BIND) && !e->per_node &&
+            str_eq(e->name, path) && str_eq(e->node, t->node->name) && task_uses_entry(t, e) &&
+            !is_being_restored(s, e))
+            return true;
+    return false;
 }
 
 int data_losses_check_task(const struct task *t, struct err *why) {

@@ -15,6 +15,9 @@ const Orlop__DataEntry *data_losses_find(const struct state *s);
 /* -ENODATA, with a remedy, if T would start without a host path, anonymous volumes or a disk that was lost. */
 must_use int data_losses_check_task(const struct task *t, struct err *why);
 
+/* Whether PATH, which T mounts, may have been lost with the state of T's node. Only the node can tell. */
+bool data_losses_may_include_path(const struct task *t, const char *path);
+
 /* For apply. Only -ENOMEM is returned. */
 /* A restore resolves a loss if SOURCE (may be NULL) is older, and only when it can no longer be undone. SOURCE may have
  * been deleted by then, so the first call stores W's ID in the loss's `swap`. */

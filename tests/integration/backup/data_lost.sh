@@ -31,6 +31,9 @@ expect_code 0 orlop backup run
 node_stop >/dev/null
 rm -r "${ORLOP_STATE_DIR:?}"/{agent,tasks,volumes,volume-ids} shop/files
 node_start >/dev/null
+eventually "host path $test_dir/shop/files has lost its files" orlop -p shop why host
+expect_code 1 test -e shop/files
+mkdir shop/files && touch shop/files/.other
 for service in global host stateless; do eventually '^$' orlop -p shop exec -T $service ls /data; done
 
 case_loss_is_reported() {
