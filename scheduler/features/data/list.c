@@ -13,6 +13,8 @@
 #include "scheduler/features/snapshots/state/standbys.h"
 #include "scheduler/features/snapshots/state/swaps.h"
 #include "scheduler/state/data/removed_clones.h"
+#include "scheduler/state/data/volname.h"
+#include "scheduler/state/release/app_history.h"
 #include "scheduler/state/rows.h"
 
 enum {
@@ -339,6 +341,38 @@ static int add_entry_to_size_request(struct data_listing *x, const Orlop__DataEn
 
 /* --- the request --- */
 
+static bool was_volume_of(const struct app *a, const char *volume) {
+    const struct spec *p;
+    for (size_t i = 0; (p = app_history_at(a, i)); i++)
+        if (volname_is_in_spec(p, volume)) return true;
+    return false;
+}
+
+/* A volume that has left the Compose file belongs to no app, but users look for it in the app's list. */
+static int add_former_volumes(struct data_listing *x) {
+    const struct state *s = &x->op.sched->state;
+    const struct app *a = data_deployed_app(s, x->request->app);
+    char owner[TENANT_FULL_MAX];
+    if (!a) return 0;
+
+    auto_data_list struct data_list unused = {0};
+    const struct data_filter filter = {.app = tenant_beside(a->name, DATA_NO_APP, owner),
+                                       .node = x->request->node};
+    const int r = data_list(s, filter, &unused);
+    if (r < 0 || !unused.n) return r;
+
+    Orlop__DataEntry **all = arena_alloc(&x->data.arena, (x->data.n + unused.n) * sizeof *all);
+    if (!all) return -ENOMEM;
+    memcpy(all, x->data.v, x->data.n * sizeof *all);
+    x->data.v = all;
+    for (size_t i = 0; i < unused.n; i++) {
+        if (!was_volume_of(a, unused.v[i]->name)) continue;
+        if (!(all[x->data.n] = arena_copy(&x->data.arena, &unused.v[i]->base))) return -ENOMEM;
+        x->data.n++;
+    }
+    return 0;
+}
+
 /* Images come last, so that they displace no other entry. */
 static int send_listing(struct operation *op) {
     struct data_listing *x = container_of(op, struct data_listing, op);
@@ -360,6 +394,7 @@ static int start_listing(struct operation *op) {
         &op->sched->state,
         (struct data_filter){.app = q->app, .node = q->node, .losses = true, .unsaved = true},
         &x->data);
+    if (!r) r = add_former_volumes(x);
     if (!r && *q->node && !x->data.n && !state_node(&op->sched->state, q->node))
         return err_say(&op->err, -ENOENT, "no such node: %.64s", q->node);
     orlop__data_list__init(&x->response);

@@ -112,6 +112,7 @@ static void list_for_deployment(const struct state *s, const char *key,
     /* A preview has only copies, and its first manifest is a placeholder. */
     if (!state_preview(s, key)) {
         compare_services(&c, &(struct strv){.v = r->only, .n = r->n_only});
+        if (!a) consequences__volumes_of_removed_app(&c, key);
         consequences__volumes_of_other_apps(&c);
     }
     spec_unpin(accepted);

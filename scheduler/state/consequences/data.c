@@ -16,10 +16,17 @@
 #include "scheduler/state/release/release.h"
 #include "scheduler/state/rules.h"
 
-enum { REMEDY_MAX = 600 };
+enum { REMEDY_MAX = 600, FULL_VOLUME_MAX = TENANT_FULL_MAX + TEMPLATE_VOLUME_MAX };
 
 static const char *noun_of(const Orlop__Mount *m) {
     return m->kind == ORLOP__MOUNT__KIND__VOLUME ? "volume" : "host path";
+}
+
+static const char *qualify_volume(const Orlop__App *app, const Orlop__Volume *v,
+                                  char buf[static FULL_VOLUME_MAX]) {
+    snprintf(buf, FULL_VOLUME_MAX, "%s%s%s", app->tenant, *app->tenant ? "@" : "",
+             tenant_bare(v->name));
+    return buf;
 }
 
 /* --- data that stays behind ------------------------------------------------------------------ */
@@ -75,6 +82,49 @@ void consequences__moved_data(const struct manifest_change *c, const Orlop__Serv
                                  (*m->source || release_has_data_in_containers(svc));
         if (has_written && !data_mount_stays(c->before->app, m, c->after, next))
             compare_mount(c, next, m);
+    }
+}
+
+/* A name with a template may stand for any volume. */
+static bool may_declare_volume(const Orlop__App *app, const char *volume) {
+    for (size_t i = 0; i < app->n_volumes; i++) {
+        const char *name = tenant_bare(app->volumes[i]->name);
+        if (str_eq(name, tenant_bare(volume)) || template_has(name, TEMPLATE_TASK_SLOT))
+            return true;
+    }
+    return false;
+}
+
+static const Orlop__Mount *find_mount_of_new_volume(const struct manifest_change *c,
+                                                    const Orlop__Service *def) {
+    char full[FULL_VOLUME_MAX];
+    for (size_t i = 0; def && i < def->n_mounts; i++) {
+        const Orlop__Volume *v = data_mount_volume(c->after, def->mounts[i]);
+        if (!v || v->external || v->n_options || def->mounts[i]->read_only) continue;
+        if (!locality_node(c->state, qualify_volume(c->after, v, full))) return def->mounts[i];
+    }
+    return NULL;
+}
+
+/* The records of such an app name a service of each volume, but not its path. */
+void consequences__volumes_of_removed_app(const struct manifest_change *c, const char *app) {
+    char remedy[REMEDY_MAX];
+    map_each (const Orlop__DataEntry, e, &c->state->data_records) {
+        if (e->kind != DATA_KIND(VOLUME) || !str_eq(e->app, app) ||
+            !locality_node(c->state, e->name))
+            continue;
+        if (may_declare_volume(c->after, e->name) || volname_user(c->state, e->name, NULL))
+            continue;
+
+        const Orlop__Mount *m =
+            find_mount_of_new_volume(c, revisions_find_service(c->after, e->service));
+        if (!m) continue;
+        describe_how_to_keep(&(Orlop__Mount){.kind = ORLOP__MOUNT__KIND__VOLUME},
+                             tenant_bare(e->name), remedy);
+        consequence_add(
+            c->list, CONSEQUENCE_DATA_LOSS, e->service, remedy,
+            "%s leaves its data behind in volume %.200s, and gets volume %.200s at %.100s",
+            e->service, tenant_bare(e->name), data_mount_name(c->after, m), m->target);
     }
 }
 
@@ -191,12 +241,12 @@ static bool writes_to_volume(const Orlop__App *app, const Orlop__Volume *v) {
 /* A second project from the same Compose file gets the same volume if the file gives it a `name`. */
 void consequences__volumes_of_other_apps(const struct manifest_change *c) {
     const Orlop__App *app = c->after;
-    char full[TENANT_FULL_MAX + TEMPLATE_VOLUME_MAX];
+    char full[FULL_VOLUME_MAX];
     for (size_t i = 0; i < app->n_volumes; i++) {
         const Orlop__Volume *v = app->volumes[i];
         const char *name = tenant_bare(v->name);
         const bool has_own_prefix = str_starts(name, app->name) && name[strlen(app->name)] == '_';
-        snprintf(full, sizeof full, "%s%s%s", app->tenant, *app->tenant ? "@" : "", name);
+        qualify_volume(app, v, full);
         if (v->external || has_own_prefix || (c->before && volname_is_in_spec(c->before, full)))
             continue;
 

@@ -17,6 +17,8 @@ struct manifest_change {
 
 /* data.c */
 void consequences__moved_data(const struct manifest_change *c, const Orlop__Service *next);
+/* The same for an app that is down. */
+void consequences__volumes_of_removed_app(const struct manifest_change *c, const char *app);
 void consequences__volumes_of_other_apps(const struct manifest_change *c);
 /* SVC (NULL: a new one) gets REPLICAS of NEXT, a service of MANIFEST. */
 void consequences__writers(const struct service *svc, const Orlop__App *manifest,

@@ -28,6 +28,12 @@ expect_code 0 orlop backup run
 expect_output 0 '^kept$' plain_restic dump --tag app=shop latest /shop/volume-shop_old/data/word
 expect_output 1 "data-loss: db leaves its data behind in volume shop_new, and gets volume shop_old at /data" orlop restore shop --from before --dry-run
 
+expect_output 0 '^shop_old .* unused' orlop data ls shop
+
+expect_code 0 orlop -p shop down
+expect_output 1 "data-loss: db leaves its data behind in volume shop_new, and gets volume shop_newer" up newer "sleep 1d"
+expect_code 0 up new "sleep 1d"
+
 expect_code 0 orlop -p shop down -v
 expect_code 0 up private "sleep 1d" 'x-orlop: {backup: false}'
 option=--allow=data-loss:db expect_code 6 up new 'sh -c false'
