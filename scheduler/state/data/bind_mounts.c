@@ -5,6 +5,10 @@
 #include "proto/model/docker_socket.h"
 #include "system_paths.h"
 
+bool binds_include_all_writable(const struct state *s) {
+    return s->rules >= RULES_ALL_HOST_PATHS;
+}
+
 bool binds_is_host_path(const Orlop__Service *def, const Orlop__Mount *m) {
     return m->kind == ORLOP__MOUNT__KIND__BIND && !m->is_socket && !docker_socket_is(def, m);
 }
@@ -75,7 +79,7 @@ bool binds_contain_data(const Orlop__App *app, const char *path) {
 bool binds_is_backed_up(const struct app *a, const Orlop__Service *def, const Orlop__Mount *m) {
     if (a->owner.set || !subpath_is_clean_absolute(m->source)) return false;
     if (binds_is_in_snapshot_policy(def, m)) return true;
-    if (a->state->rules >= RULES_ALL_HOST_PATHS && !m->read_only && binds_is_app_path(def, m))
+    if (binds_include_all_writable(a->state) && !m->read_only && binds_is_app_path(def, m))
         return true;
     /* A node captures nested paths with the outermost one, whose size limit must not apply to data. */
     return binds_is_in_project(a, def, m) &&

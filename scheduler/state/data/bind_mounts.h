@@ -5,6 +5,8 @@
 
 #include "scheduler/state/state.h"
 
+/* Whether a writable host path outside the project directory is data. Before state version 11, it had to be listed. */
+bool binds_include_all_writable(const struct state *s);
 /* M mounts a host path other than a container engine's socket. */
 bool binds_is_host_path(const Orlop__Service *def, const Orlop__Mount *m);
 /* The same, and the path does not belong to the system (system_paths.h). */

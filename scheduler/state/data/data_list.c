@@ -274,7 +274,7 @@ static void collect_binds(struct collector *c, const struct service *svc,
         const enum data_omission omission = data_mount_backup_exclusion(&d, &other);
         if (!*e.excluded && data_mount_has_backups_off(def->def, d.mount)) e.excluded = opted_out;
         if (omission) e.excluded = outside_project;
-        if (omission == DATA_SYSTEM_PATH && c->s->rules >= RULES_ALL_HOST_PATHS)
+        if (omission == DATA_SYSTEM_PATH && binds_include_all_writable(c->s))
             e.excluded = system_path;
         if (!*e.excluded || (d.kind == DATA_KIND(BIND) && d.node_local))
             add_entry_if_selected(c, e);
@@ -379,7 +379,7 @@ static void collect_apps(struct collector *c) {
 
 /* An app that was removed before state version 11 has records of host paths that backups then omitted. */
 static Orlop__DataEntry with_current_exclusion(const struct state *s, Orlop__DataEntry e) {
-    if (s->rules >= RULES_ALL_HOST_PATHS && str_eq(e.excluded, outside_project) &&
+    if (binds_include_all_writable(s) && str_eq(e.excluded, outside_project) &&
         subpath_is_clean_absolute(e.name))
         e.excluded = system_paths_contain(e.name) ? system_path : no_text;
     return e;

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "bind_mounts.h"
 #include "data_apps.h"
 #include "proto/base/subpath.h"
 #include "removed_clones.h"
@@ -167,8 +168,7 @@ static bool is_host_path_of(const Orlop__DataEntry *e, const void *app) {
 
 /* The bind mounts of a standalone container belong to no project. */
 static bool outlives_app(const Orlop__DataEntry *e, const struct app *a) {
-    const bool is_standalone =
-        a->state->rules >= RULES_ALL_HOST_PATHS && a->spec->app->ports_at_run;
+    const bool is_standalone = binds_include_all_writable(a->state) && a->spec->app->ports_at_run;
     if (*e->task || e->diverged) return false;
     return e->kind == DATA_KIND(VOLUME) || a->files || (!*e->excluded && !is_standalone);
 }

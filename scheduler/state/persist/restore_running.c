@@ -88,7 +88,7 @@ static bool mounts_lost_shared_volume(const struct service *svc, const struct sp
 /* The same for a host path that another app restores. */
 static bool mounts_shared_host_path(const struct service *svc, const struct spec_service *def) {
     const struct state *s = svc->app->state;
-    if (s->rules < RULES_ALL_HOST_PATHS || !def->def->n_mounts || svc->app->owner.set) return false;
+    if (!binds_include_all_writable(s) || !def->def->n_mounts || svc->app->owner.set) return false;
     map_each (const struct app, a, &s->apps)
         if (a != svc->app && binds_uses_data_of(def->def, a->spec->app) &&
             STATE_FEATURES_CALL(is_restoring, s, a->name))

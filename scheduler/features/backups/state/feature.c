@@ -6,6 +6,7 @@
 #include "contents.h"
 #include "proto/base/mem.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
+#include "scheduler/state/data/bind_mounts.h"
 #include "scheduler/state/state_feature.h"
 #include "shared_paths.h"
 
@@ -120,7 +121,7 @@ static int check_data_is_restored(const struct task *t, struct err *why) {
         return err_say(why, -ENODATA,
                        "waits for its data from the backup; see `orlop backup status`");
 
-    const char *other = a->state->rules >= RULES_ALL_HOST_PATHS
+    const char *other = binds_include_all_writable(a->state)
                             ? shared_paths_find_awaited_app(a->state, t->def->def)
                             : NULL;
     if (!other) return 0;
