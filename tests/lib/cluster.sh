@@ -148,7 +148,7 @@ leader() { on "${1-1}" orlop node ls 2>/dev/null | sed -n 's/^m\([0-9]*\) .* lea
 # What a stopped machine has must be what it had at first.
 machine_is_clean() {
     local left
-    left=$(on "$1" sh -c "ip -o link | grep -v ' lo: \| eth0@'; nft list tables; grep ' $test_dir/' /proc/self/mountinfo | grep -v orlop-test-volumes")
+    left=$(on "$1" sh -c "ip -o link | grep -v ' lo: \| eth0@'; nft list tables; grep ' $test_dir/' /proc/self/mountinfo | grep -Ev ' $test_dir/[0-9]+/state(/volumes)? '")
     [ -z "$left" ] || { echo "FAILED: left on machine $1: $left"; return 1; }
 }
 machine_stop() { ! [ -d "$test_dir/$1/run" ] || on "$1" orlop dev --stop >/dev/null; }

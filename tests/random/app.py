@@ -27,9 +27,10 @@ FEATURES = {
     "web-needs-db": 0.5,
     "replicas": 0.6,  # web starts with three replicas instead of one
     "static-ipv6": 0.15,  # db has an ipv6_address, which web uses
-    "standby": 0.3,  # db has a standby, which rules out its ipv6_address
+    "standby": 0.4,  # db has a standby, which rules out its ipv6_address
     "max-loss": 0.5,  # the standby takes over automatically
     "sandbox": 0.15,  # an emulated sandbox runs beside the app
+    "disks": 0.6,  # each node has an ext4 file system for its state, so a power cut loses what is not synced
     "volumes-disk": 0.4,  # each node has a file system for its volumes
     "two-servers": 0.4,  # there is no m3, and only the leader has a vote
 }

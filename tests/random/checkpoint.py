@@ -9,6 +9,7 @@ import failovers
 import reports
 import side_apps
 from history import Probe, Request, Span, Unmet
+from oracle import hidden_rows
 from world import World
 
 PATIENCE = 120  # seconds; more than oracle.STATUS_GRACE plus clients.REQUEST_LIMIT
@@ -96,14 +97,14 @@ async def status_complaints(world: World, tolerated: tuple[str, ...]) -> Complai
         await side_apps.remove(world)
     if world.has_source:
         tolerated += ("source.",)
-    if world.history.divergences:
+    if world.history.divergences or world.history.losses:
         tolerated += (diverged.PROBLEM,)  # the checkpoint resolves it
     if world.workers:
         tolerated += ("standby.no_quorum",)
     for node in set(world.nodes) - silent - world.workers:
         status = await world.status(node)
         if diverged.WRITES_LOST in status.problems and not world.failures:
-            await diverged.discard_lost_writes(world)
+            await diverged.recover_lost_writes(world)
         if not status.health:
             return {("no-status", "status"): f"status keeps failing on m{node}: {status.problems[0]}"}
         problems = [code for code in status.problems if not code.startswith(tolerated)]
@@ -132,8 +133,10 @@ async def checkpoint(world: World, healthy: bool = False) -> bool:
         nonlocal since
         if complaints := client_complaints(world, since):
             return complaints
-        if world.history.divergences and not world.failures and (complaints := await diverged.resolve(world)):
-            return complaints
+        if (world.history.divergences or world.history.losses) and not world.failures:
+            await diverged.recover_lost_writes(world)
+            if complaints := await diverged.resolve(world):
+                return complaints
         for probe in [(store, world.witness()) for store in world.stores]:
             if must_work(world, probe):
                 if not (read := await world.clients.read(probe)):
@@ -142,6 +145,9 @@ async def checkpoint(world: World, healthy: bool = False) -> bool:
         if "max-loss" in world.features and await failovers.record(world):
             since = world.clock.now()
             return {("outage", "db"): "it keeps failing over"}
+        db = reads.get(("db", world.witness()))
+        if db and not world.failures and (rows := hidden_rows(world.history, db.rows)):
+            return {("hidden-write", "db"): f"{len(rows)} acknowledged rows, from {min(rows)}, are not served, and in no copy that Orlop lists"}
         return {}
 
     if not status_ok or not await eventually(world, check):

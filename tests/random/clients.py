@@ -83,7 +83,7 @@ class Clients:
             _, words = await self.get(probe, "/rows")
         except OSError:
             return None
-        return Read(start, self.clock.now(), probe[0], frozenset(map(int, words[2:])))
+        return Read(start, self.clock.now(), probe[0], frozenset(int(word) for word in words[2:] if word.isdigit()))
 
     async def receive_report(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         try:

@@ -16,6 +16,7 @@ unmount_project() { on "$1" umount --lazy "$projects/shop"; }
 apply_mtu() { on "$1" ip link set eth0 mtu "$mtu"; }
 set_mtu() { mtu=$1 && each apply_mtu; }
 power_on() { machine_on "$1" && apply_mtu "$1" && mount_project "$1" && machine_boot "$1"; }
+power_off() { machine_kill "$1"; }
 namespace_holder() { echo "${holder_of[$1]}"; }
 cut_path() { cable add apart "m$1 . m$2"; }
 signal_daemon() { # MACHINE ROLE SIGNAL
@@ -36,12 +37,14 @@ spare_erase() { rm -rf "${test_dir:?}/$1" "${projects:?}/$1"; }
 # As if the disk that has the volumes were not mounted. Their directories stay the same ones.
 hide_volumes() { (cd "$test_dir/$1/state/volumes" && mkdir .hidden && mv -- * .hidden); }
 show_volumes() { (cd "$test_dir/$1/state/volumes" && mv -- .hidden/* . && rmdir .hidden); }
+thaw_disks() { :; }
 save_logs() { cp -rT "$test_dir/$1/run/logs" "$results/m$1"; }
 
 finish() {
-    local code=$?
+    local code=$? m
     trap '' HUP INT PIPE TERM
     [ -z "$driver" ] || { kill "$driver" && wait "$driver"; }
+    for m in "${machines[@]}"; do thaw_disks "$m"; done
     each thaw
     each unmount_project
     each save_logs
@@ -56,7 +59,12 @@ expect_code 0 cc -D_GNU_SOURCE -Wall -Wextra -Werror -static -s -pthread -o "$te
 tar -C "$test_dir/image" -cf "$test_dir/image.tar" . || fail "cannot pack the image"
 nodes=(1 2 3)
 ! grep -q '^app.* two-servers' "$results/plan" || nodes=(1 2)
-! grep -q '^app.* volumes-disk' "$results/plan" || volume_disks_mount "${nodes[@]}"
+if grep -q '^app.* disks' "$results/plan"; then
+    # shellcheck source=tests/random/disks.sh
+    . "$test_root/tests/random/disks.sh"
+elif grep -q '^app.* volumes-disk' "$results/plan"; then
+    volume_disks_mount "${nodes[@]}"
+fi
 if grep -q '^app.* sandbox' "$results/plan"; then
     [ -x /usr/bin/qemu-system-x86_64 ] && ORLOP_MICROVM_KERNEL=$("$test_root/tests/vm/kernel") || fail "a sandbox needs QEMU and a guest kernel"
     export ORLOP_MICROVM_KERNEL

@@ -11,7 +11,6 @@ image outdated, silence ls, source logs, source ls, source webhook, sso ls, sso 
 # Mutating commands, and why they are not steps.
 NOT_STEPS = {
     "dev, init, join, token create, image import": "the setup of every run uses them",
-    "node demote": "the failures assume that every node is a scheduler",
     "node add, node upgrade": "they need SSH servers and release packages",
     "build, image build": "the step `promote` builds through a source, and the result deploys like any other release",
     "pull, push, login, logout, image pull, image push": "they need a registry",
@@ -25,7 +24,7 @@ NOT_STEPS = {
     "backup passphrase": "it changes no data, and deriving the keys costs several CPU seconds",
     "image load": "it only adds images",
     "volume create, network create, network rm, secret create, secret rm": "the app uses no external resources",
-    "data rm, snapshot prune": "they only give up copies that no service uses",
+    "snapshot prune": "it only gives up copies that no service uses",
     "node label": "the app has no placement constraints",
     "tenant create, tenant update, tenant lock, tenant unlock, tenant rm": "the app has a bind mount, so it cannot belong to a tenant",
     "sandbox env": "it only creates a token",

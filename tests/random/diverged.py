@@ -1,8 +1,8 @@
-"""What the operator does about the copy that a restore or failover has left on an unreachable node."""
-import json
+"""What the operator does about the copies that a restore, a failover or a node's removal has left behind."""
 import re
 from math import inf
 
+import app
 from oracle import diverged_rows
 from world import World
 
@@ -10,19 +10,26 @@ PROBLEM = "data.diverged"
 WRITES_LOST = "failover.writes_lost"
 
 
-async def discard_lost_writes(world: World) -> None:
-    """Removes the snapshot of a failover's old primary, as the remedy says."""
-    output = (await world.machines.orlop(world.witness(), "status --format json")).output
-    for line in re.findall(r"`orlop (snapshot rm [^`]*failover[^`]*)`", output):
-        await world.orlop(line)
+async def recover_lost_writes(world: World) -> None:
+    """Reads the snapshot of a failover's old primary through a clone, and removes it, as the remedy says."""
+    for problem in await world.problems():
+        if problem["code"] != WRITES_LOST:
+            continue
+        lines = re.findall(r"`orlop ([^`]*)`", problem["remedy"])
+        if clone := next((line for line in lines if line.startswith("clone")), None):
+            is_cloned = (await world.orlop(clone)).code == 0
+            for node in world.nodes:
+                world.history.recovered |= world.machines.rows_on_disk(node, "db", "recovered")
+            await world.orlop("down -v -p recovered")
+            if not is_cloned:
+                continue
+        for line in (line for line in lines if line.startswith("snapshot rm")):
+            await world.orlop(line)
 
 
 async def resolve(world: World) -> dict[tuple[str, str], str]:
     """After a repair: records the rows of each reported copy, and deletes it as its remedy says. Returns what is still open."""
-    output = (await world.machines.orlop(world.witness(), "status --format json")).output
-    if "{" not in output:
-        return {("no-status", "status"): output}
-    problems = [problem for problem in json.JSONDecoder().raw_decode(output, output.index("{"))[0]["problems"] if problem["code"] == PROBLEM]
+    problems = [problem for problem in await world.problems() if problem["code"] == PROBLEM]
     for divergence in (record for record in world.history.divergences if record.end == inf):
         store, node = divergence.store, divergence.node
         name = "shop_data" if store == "db" else store
@@ -31,6 +38,10 @@ async def resolve(world: World) -> dict[tuple[str, str], str]:
         elif diverged_rows(world.history, divergence) and world.clients.hosts[store] != node:
             return {("false-health", store): f"no problem names its diverged copy on m{node}"}
         divergence.end = world.clock.now()
+
+    listing = (await world.machines.orlop(world.witness(), f"data ls {app.NAME}")).output
+    for node in re.findall(rf"^{app.NAME}_data .* m(\d) .* diverged ", listing, re.M):
+        world.history.recovered |= world.machines.rows_on_disk(int(node), "db")
     for problem in problems:
         for line in re.findall(r"`orlop (\w+ rm [^`]*)`", problem["remedy"]):
             await world.orlop(line)

@@ -50,7 +50,7 @@ class Divergence(Interval):
 
 @dataclass
 class Loss(Interval):
-    """A failover has reported that the rows which this node acknowledged in the interval may be lost."""
+    """The rows that this node acknowledged in the interval may be only there: a failover has reported that, or the node was removed."""
     store: str
     node: int
 
@@ -115,6 +115,7 @@ class History:
     canaries: list[Canary] = field(default_factory=list)
     unmet: list[Unmet] = field(default_factory=list)
     rejected: dict[int, float] = field(default_factory=dict)  # release: the time from which it must not run
+    recovered: set[int] = field(default_factory=set)  # the rows that the operator has read from copies that Orlop listed
     deployed: set[Definition] = field(default_factory=set)
     bad_migrations: set[int] = field(default_factory=set)  # releases
 

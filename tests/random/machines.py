@@ -1,6 +1,7 @@
 """Runs commands on the machines, and calls the functions of cluster.sh."""
 import asyncio
 import os
+import re
 import shlex
 import sys
 from asyncio.subprocess import DEVNULL, PIPE, STDOUT, Process
@@ -36,22 +37,26 @@ class Machines:
 
     async def power_off(self, node: int) -> None:
         del self.holders[node]
-        await self.shell(f"machine_kill {node}")
+        await self.shell(f"power_off {node}")
 
     async def power_on(self, node: int) -> None:
         await self.shell(f"power_on {node}")
         self.holders[node] = await self.shell(f"namespace_holder {node}")
 
+    async def reboot(self, node: int) -> None:
+        await self.power_off(node)
+        await self.power_on(node)
+
     def project(self, node: int) -> Path:
         """A machine's project directory, as seen from outside."""
         return self.directory / "projects" / str(node)
 
-    def rows_on_disk(self, node: int, store: str) -> frozenset[int]:
+    def rows_on_disk(self, node: int, store: str, app_name: str = app.NAME) -> frozenset[int]:
         """Reads a copy that no container serves."""
         state = self.directory / str(node) / "state"
-        files = {"db": state.glob(f"volumes/{app.NAME}_data/_data/rows"), "queue": state.glob("*/*/anon*/**/rows"),
+        files = {"db": state.glob(f"volumes/{app_name}_data/_data/rows"), "queue": state.glob("*/*/anon*/**/rows"),
                  "files": self.project(node).glob("files/rows")}[store]
-        return frozenset(int(row) for file in files for row in file.read_text().split())
+        return frozenset(int(row) for file in files for row in re.findall(r"\d+", file.read_text()))
 
     async def spawn(self, node: int, *words: str) -> Process:
         """Like `on` in tests/lib/cluster.sh, but concurrent. The process dies with the driver."""

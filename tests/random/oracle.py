@@ -52,6 +52,15 @@ def required_rows(history: History, store: str, time: float) -> set[int]:
     return rows
 
 
+def hidden_rows(history: History, served: frozenset[int]) -> set[int]:
+    """Of the rows that db has left on another node, those that it does not serve and that were in no listed copy.
+
+    A later command that replaces the data may have dropped the ones that it served."""
+    resets = [reset.start for reset in history.resets if reset.store == "db"]
+    losses = [loss for loss in history.losses if loss.store == "db" and not any(start > loss.start for start in resets)]
+    return {row for loss in losses for row in diverged_rows(history, loss)} - served - history.recovered
+
+
 def lost_writes(history: History) -> Iterator[Finding]:
     reported: set[int] = set()
     previous: dict[str, float] = {}

@@ -105,9 +105,9 @@ static bool get(const char *host, const char *path) {
 static const char *execute(const char *path) {
     if (strcmp(path, "/page") == 0) return !upstream || get(upstream, "/") ? web_status : "500";
     if (strcmp(path, "/drop-next-write") == 0) drop_next_write = true;
-    /* No fsync: the page cache survives the death of a test node. */
+    /* The first newline ends a row that a full disk or a power cut has truncated. */
     if (strncmp(path, "/write/", 7) == 0 && !atomic_exchange(&drop_next_write, false))
-        return dprintf(rows, "%s\n", path + 7) > 0 ? "200" : "500";
+        return dprintf(rows, "\n%s\n", path + 7) > 0 && fdatasync(rows) == 0 ? "200" : "500";
     return "200";
 }
 
@@ -179,5 +179,7 @@ int main(int argc, char **argv) {
     release = argv[2];
     rows = open("/data/rows", O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
     if (rows < 0) err(1, "/data/rows");
+    const int data = open("/data", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (data < 0 || fsync(data) < 0) err(1, "/data");
     return serve();
 }

@@ -5,7 +5,7 @@ from math import inf
 import app
 import known
 from history import Canary, Command, Divergence, History, Loss, Read, Report, Request, Reset, Span, Status, Unmet
-from oracle import Violation, judge
+from oracle import Violation, hidden_rows, judge
 
 
 def kinds(**records):
@@ -60,6 +60,15 @@ class Writes(unittest.TestCase):
         for time, host, lost in (15, 3, False), (5, 3, True), (25, 3, True), (15, 2, True):
             self.assertEqual(kinds(requests=[request(time, "db", row=1, host=host)], losses=[Loss(10, 20, "db", 3)],
                                    reads=[Read(60, 61, "db", frozenset())]), ["lost-write"] * lost)
+
+    def test_lost_rows_must_be_served_or_in_a_listed_copy(self):
+        def hidden(**records):
+            writes = [request(row, "db", row=row, host=3) for row in (5, 12, 14, 16)]
+            return hidden_rows(History(requests=writes, losses=[Loss(10, 20, "db", 3)], **records), frozenset({12}))
+
+        self.assertEqual(hidden(recovered={14}), {16})
+        self.assertEqual(hidden(resets=[Reset(1, 2, "db"), Reset(30, 31, "queue")]), {14, 16})
+        self.assertEqual(hidden(resets=[Reset(30, 31, "db")]), set())
 
     def test_a_later_loss_has_its_own_circumstances(self):
         history = History(requests=[request(1, "db", row=1), request(11, "db", row=2)], spans=[Span(2, 5, "drain"), Span(12, 15, "move")],

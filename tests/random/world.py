@@ -146,6 +146,11 @@ class World:
             self.note_unmet(command, "command-fails", " ".join(command.output.split())[-300:])
         return command.code == 0
 
+    async def problems(self) -> list[dict[str, str]]:
+        """Empty if `status` fails."""
+        output = (await self.machines.orlop(self.witness(), "status --format json")).output
+        return json.JSONDecoder().raw_decode(output, output.index("{"))[0]["problems"] if "{" in output else []
+
     async def status(self, node: int) -> Status:
         command = await self.machines.orlop(node, "status --format json")
         if command.code not in (0, 8, 9):

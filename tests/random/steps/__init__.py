@@ -1,5 +1,6 @@
 """The kinds of steps. Importing a module registers its steps."""
-from steps import data, failures, harm, nodes, releases, rollbacks, sabotage, sandboxes, services, sources, standby, variables
+from steps import data, disks, failures, harm, nodes, releases, removal, rollbacks, sabotage, sandboxes, services, sources, standby, variables
 from steps.kind import KINDS
 
-__all__ = ["KINDS", "data", "failures", "harm", "nodes", "releases", "rollbacks", "sabotage", "sandboxes", "services", "sources", "standby", "variables"]
+__all__ = ["KINDS", "data", "disks", "failures", "harm", "nodes", "releases", "removal", "rollbacks", "sabotage", "sandboxes",
+           "services", "sources", "standby", "variables"]

@@ -1,16 +1,14 @@
 """Steps that start db from its standby copy."""
 import re
-import time
-from datetime import datetime
 from functools import partial
 
 import app
 import failovers
 from checkpoint import Complaints, checkpoint, eventually
-from history import Command, Reset, Unmet
+from history import Command, Unmet
 from steps import failures, nodes
 from steps.kind import step
-from world import Failure, World
+from world import World
 
 
 async def await_status(world: World, pattern: str) -> bool:
@@ -18,6 +16,10 @@ async def await_status(world: World, pattern: str) -> bool:
         output = (await world.machines.orlop(world.witness(), "status")).output
         return {} if re.search(pattern, output) else {("stays-unhealthy", "standby"): f"status never shows /{pattern}/"}
     return await eventually(world, check)
+
+
+async def await_ready(world: World) -> bool:
+    return await await_status(world, rf"{app.NAME}/db .* ready ")
 
 
 async def await_automatic_failover(world: World) -> None:
@@ -28,23 +30,22 @@ async def await_automatic_failover(world: World) -> None:
 
 
 def record_lost_writes(world: World, command: Command) -> None:
-    if since := re.search(r"writes since (\S+) may be lost", command.output):
-        age = time.time() - datetime.fromisoformat(since[1]).timestamp()
-        world.history.resets.append(Reset(command.start, command.start, "db", world.clock.now() - age))
-    elif "overload" not in world.circumstances():
+    if not failovers.record_command(world, command) and "overload" not in world.circumstances():
         world.history.unmet.append(Unmet(command.start, command.end, "command-fails", "failover", command.output[-300:]))
 
 
 @step("failover", needs="standby", weight=2, share=0.8, overlap="any")
 async def failover(world: World) -> None:
     """Without --force, the command loses nothing or fails. With `max-loss`, it may wait for the lease, and report a loss."""
-    await world.orlop("failover --yes db", downtime=app.targets_of("db", world.features))
+    command = await world.orlop("failover --yes db", downtime=app.targets_of("db", world.features))
+    if "max-loss" in world.features:
+        failovers.record_command(world, command)
 
 
 @step("failover", needs="standby !two-servers !failure !stopped !staged !cordoned", sets="failure killed", weight=2, share=0.8, overlap="never")
 async def lose_primary(world: World) -> None:
     """A ready standby must take over, with `max-loss` by itself, and only the rows of the reported interval may be lost."""
-    if not await await_status(world, rf"{app.NAME}/db .* ready "):
+    if not await await_ready(world):
         return
     victim = world.node("db")
     await failures.kill_node(world, "db", "1")
@@ -68,10 +69,10 @@ async def rejoin_as_scheduler(world: World, node: int, survivor: int) -> None:
     await nodes.proxies(world, "m1,m2")
 
 
-@step("recover, node rm", needs="two-servers !failure !stopped !staged !cordoned", weight=4, share=1, overlap="never", node="leader db")
+@step("recover", needs="two-servers !failure !stopped !staged !cordoned", weight=4, share=1, overlap="never", node="leader db")
 async def take_over(world: World, node: str) -> None:
     """One of two servers dies. After one command the other must serve everything, and the first must be able to return."""
-    if not await await_status(world, rf"{app.NAME}/db .* ready "):
+    if not await await_ready(world):
         return
     victim = world.node(node)
     survivor, had_db, was_leader = 3 - victim, victim == world.node("db"), victim == world.leader
@@ -94,15 +95,3 @@ async def take_over(world: World, node: str) -> None:
     await failures.repair(world)
     if await checkpoint(world) and was_leader:
         await rejoin_as_scheduler(world, victim, survivor)
-
-
-@step(needs="!max-loss !failure !stopped !staged !cordoned", share=0.4, overlap="never")
-async def boot_without_data_disk(world: World) -> None:
-    """db must wait for its volume, which comes back. An empty one would lose its rows, and then those of its standby."""
-    victim = world.node("db")
-    failures.begin(world, "node-killed", Failure(frozenset({victim}), lambda: world.machines.shell(f"show_volumes {victim}"), evicts=True, silences=True))
-    await world.machines.power_off(victim)
-    await world.machines.shell(f"hide_volumes {victim}")
-    await world.machines.power_on(victim)
-    await await_status(world, r"volume\.missing")
-    await failures.repair(world)
