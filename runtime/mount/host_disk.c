@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "proto/base/fd.h"
+#include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/base/subpath.h"
 
@@ -49,9 +50,11 @@ static void record_mount_point(const char *records, const char *record, const ch
 }
 
 int host_disk_check(const char *path, const char *records, struct err *err) {
-    char record[PATH_MAX], was[PATH_MAX] = "", now[PATH_MAX];
-    snprintf(record, sizeof record, "%s/%016llx", records,
-             (unsigned long long) str_hash(path, strlen(path)));
+    auto_free char *record =
+        mem_printf("%s/%016llx", records, (unsigned long long) str_hash(path, strlen(path)));
+    if (!record) return err_set(err, -ENOMEM, "cannot check the disk of %s", path);
+
+    char was[PATH_MAX] = "", now[PATH_MAX];
     (void) !readlink(record, was, sizeof was - 1);
     find_mount_point(path, now);
     if (str_eq(was, now)) return 0;

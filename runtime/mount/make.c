@@ -73,9 +73,9 @@ int mount_create_detached(const struct mount_how *how, int root, bool *ret_file,
     *ret_file = false;
     if (*how->type)
         return prepare_filesystem(how->type, how->source, how->options, how->read_only, err);
-    if (!str_empty(how->disk_records) && host_disk_check(how->source, how->disk_records, err) < 0)
-        return -ENODATA;
-    if (how->needs_files && host_disk_check_has_files(how->source, err) < 0) return -ENODATA;
+    int r = str_empty(how->disk_records) ? 0 : host_disk_check(how->source, how->disk_records, err);
+    if (r == 0 && how->needs_files) r = host_disk_check_has_files(how->source, err);
+    if (r < 0) return r;
 
     char path[PATH_MAX];
     struct prepare_bind bind = {.source = replace_proc_self_with_pid1(how->source, path),
@@ -83,9 +83,9 @@ int mount_create_detached(const struct mount_how *how, int root, bool *ret_file,
                                 .recursive = how->recursive,
                                 .writable_below = how->writable_below,
                                 .read_only = how->read_only};
-    int r = how->volume ? copy_image_dir_if_volume_empty(how->fills ? root : -1, how->target,
-                                                         how->source, err)
-                        : ensure_bind_source(how, err);
+    r = how->volume
+            ? copy_image_dir_if_volume_empty(how->fills ? root : -1, how->target, how->source, err)
+            : ensure_bind_source(how, err);
     if (r == 0 && !str_empty(how->disk_dir)) return mount_copy_to_erofs_disk(how, err);
     if (r == 0) r = propagation_of(how, &bind.propagation, err);
     return r < 0 ? r : prepare_bind_as(&bind, ret_file, err);

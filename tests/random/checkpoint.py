@@ -151,6 +151,7 @@ async def checkpoint(world: World, healthy: bool = False) -> bool:
         return {}
 
     if not status_ok or not await eventually(world, check):
+        world.history.reads += reads.values()
         return False
     now = world.clock.now()
     world.web_hosts = {r.host for probe in world.clients.probes() if probe[0] in app.WEB

@@ -19,7 +19,7 @@ static struct {
     char name[16]; /* that who asks is told */
 } asked;
 
-void collection_record_arrival(struct agent_images *, int, bool) {
+void collection_record_arrival(struct agent_images *, int, uint64_t, bool) {
 }
 void collection_await_space(struct agent_images *, struct space_waiter *, void (*done)(void *ctx),
                             void *ctx) {
