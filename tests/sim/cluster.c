@@ -34,6 +34,10 @@ bool cluster_has_lost_quorum(const struct cluster *) {
 void cluster_update_replication(struct cluster *) {
 }
 
+void cluster_transfer_leadership(struct cluster *, void (*done)(void *ctx), void *ctx) {
+    done(ctx);
+}
+
 void cluster_list_schedulers(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *) {
     cluster_forward_to_leader(s->cluster, stream, 0, NULL, 0);
 }
