@@ -6,7 +6,7 @@ endfunction()
 
 set(run ${CMAKE_CURRENT_SOURCE_DIR}/run --no-shrink)
 orlop_random_test(unit /usr/bin/python3 -B -m unittest)
-foreach(plan IN ITEMS short backup partition automatic-failover)
+foreach(plan IN ITEMS short backup partition automatic-failover disk-failover)
   orlop_random_test(${plan} ${run} plans/${plan}.plan)
 endforeach()
 orlop_random_test(drop-write ${run} --expect lost-write plans/drop-write.plan)

@@ -9,7 +9,7 @@ async def drain(world: World, node: str) -> None:
     world.span("drained", "activate")
     # A container with an anonymous volume or a standby may be moved, and cannot run twice meanwhile.
     downtime = {"queue", *(app.targets_of("db", world.features) if "standby" in world.features else ())}
-    await world.orlop(f"node drain {world.while_staged('--timeout 10')} m{world.node(node)}", downtime=downtime)
+    await world.orlop(f"node drain {world.while_staged('--wait-timeout 10')} m{world.node(node)}", downtime=downtime)
 
 
 @step("node cordon", needs="!cordoned", sets="cordoned", share=0.15, overlap="any", node=ANY_NODE)
