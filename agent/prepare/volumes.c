@@ -270,7 +270,7 @@ static int list_dir(DIR *d, const char *of, struct volumes_info **v, size_t *n) 
         *info = (struct volumes_info){0};
         r = read_info(dirfd(d), e->d_name, info);
         /* no volume of ours, removed meanwhile, or another's */
-        if (r == -ENOENT || (r == 0 && !is_of(of, info))) {
+        if (r == -ENOENT || r == -ENOTDIR || (r == 0 && !is_of(of, info))) {
             info_fini(info);
             --*n;
             r = 0;
