@@ -18,6 +18,17 @@ static int compare_largest_first(const void *a, const void *b) {
     return strcmp(x->name, y->name);
 }
 
+static void print_excluded_entries(const Orlop__DataList *list) {
+    size_t n = 0;
+    for (size_t i = 0; i < list->n_entries; i++) {
+        const Orlop__DataInfo *e = list->entries[i];
+        if (*e->excluded && n++ < PLAN_ROWS_MAX)
+            render_message("not saved: %s %s, because %s", e->kind, e->name, e->excluded);
+    }
+    if (n > PLAN_ROWS_MAX)
+        render_message("not saved: %zu more; see 'orlop data ls'", n - PLAN_ROWS_MAX);
+}
+
 static void drop_entries_without_backup(Orlop__DataList *list) {
     size_t kept = 0;
     for (size_t i = 0; i < list->n_entries; i++) {
@@ -59,7 +70,7 @@ static void print_total(const Orlop__DataList *list) {
            is_exact ? "" : "at least ", render_bytes(bytes, size));
 }
 
-int backup_plan_print(struct client *c) {
+int backup_plan_print(struct client *c, bool with_excluded) {
     Orlop__DataListRequest q = ORLOP__DATA_LIST_REQUEST__INIT;
     Orlop__DataList *list;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
@@ -67,6 +78,7 @@ int backup_plan_print(struct client *c) {
     const int r = client_call(c, ORLOP__DATA_METHOD__DATA_LIST, &q, &a, &list);
     if (r) return r;
 
+    if (with_excluded) print_excluded_entries(list);
     drop_entries_without_backup(list);
     if (list->n_entries) {
         qsort(list->entries, list->n_entries, sizeof(Orlop__DataInfo *), compare_largest_first);

@@ -6,6 +6,6 @@
 #include "cli/client/client.h"
 
 /* Has the nodes measure their data, and prints the largest entries and the total. Returns an exit code. */
-must_use int backup_plan_print(struct client *c);
+must_use int backup_plan_print(struct client *c, bool with_excluded);
 
 #endif

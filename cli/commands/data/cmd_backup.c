@@ -171,7 +171,7 @@ static int send_setup(struct cli *cli, Orlop__BackupSettings *settings, bool for
     if (r) return r;
     default_unset_retention_fields(settings->retention, status->retention);
     node_programs_warn_backups(c);
-    if (settings->repository) r = backup_plan_print(c);
+    if (settings->repository) r = backup_plan_print(c, true);
     if (!r) r = backup_request(c, ORLOP__BACKUP_METHOD__BACKUP_SETUP, &q.base, NULL);
     if (!r) r = get_status(c, a, &status);
     if (r) return r;
@@ -223,7 +223,7 @@ static int backup_run(struct cli *cli, int argc, char **argv) {
     auto_client struct client *c = NULL;
     int r = args_parse(cli, &run_usage, opts, false, argc, argv, &args);
     if (!r) r = client_open(cli, &c);
-    if (!r) r = backup_plan_print(c);
+    if (!r) r = backup_plan_print(c, cli->dry_run);
     if (r || dry_run) return args_exit(r);
     return backup_request(c, ORLOP__BACKUP_METHOD__BACKUP_RUN, &no_request.base, NULL);
 }

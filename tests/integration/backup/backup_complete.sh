@@ -91,6 +91,7 @@ case_system_paths_and_excluded_mounts_are_left_out() {
     mkdir "$srv/media"
     up media "'$srv/settings:/settings', $(excluded "$srv/media" /media), '/usr/share:/share',
         {type: volume, source: cache, target: /cache, x-orlop: {backup: false}}" "volumes: {cache: {}}"
+    expect_output 0 "not saved: volume media_cache, because .*backup: false" orlop backup run --dry-run
     expect_output 0 "is complete" orlop backup run
     expect_match "the system path" "not saved: media: .*/usr/share" "$out"
     expect_match "the excluded mount" "not saved: media: .*/media, which has .backup: false" "$out"
