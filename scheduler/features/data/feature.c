@@ -30,7 +30,8 @@ static const char *describe_other_records_on_node(const struct state *s, const c
                                                   char buf[static OTHERS_TEXT_MAX]) {
     unsigned n = 0;
     map_each (const Orlop__DataEntry, e, &s->data_diverged)
-        n += !e->lost == !lost && str_eq(e->node, node) && service_of_record(s, e) == svc;
+        n += !e->lost == !lost && !e->failed_over && str_eq(e->node, node) &&
+             service_of_record(s, e) == svc;
     if (svc && !lost)
         list_each_entry (const struct task, t, &svc->tasks, service_link)
             n += data_has_diverged(t) && str_eq(t->node->name, node);
@@ -80,6 +81,21 @@ static void report_loss(const struct problem_sink *to, const struct state *s, Or
                    describe_other_records_on_node(s, e.node, svc, true, others));
 }
 
+static void report_absent_disk(const struct problem_sink *to, const Orlop__DataEntry *e,
+                               const struct service *svc, const char *name) {
+    char remedy[DATA_TEXT_MAX];
+    snprintf(remedy, sizeof remedy,
+             "mount that disk, and Orlop saves them as a snapshot; if it is lost, accept that with "
+             "`orlop data rm --node %s %s`",
+             e->node, name);
+    const struct finding f = {
+        .kind = PROBLEM_FAILOVER_WRITES_LOST, .node = e->node, .service = svc, .remedy = remedy};
+    problem_report(to, f,
+                   "volume %s has failed over; any writes after its last standby copy are only on "
+                   "the missing disk of node %s",
+                   name, e->node);
+}
+
 /* A diverged copy is not reported while its node is down, because no remedy would work then.
  * But a failover can be automatic, and the operator must learn that it lost writes. */
 static void report_diverged_record(const struct problem_sink *to, const struct state *s,
@@ -88,9 +104,12 @@ static void report_diverged_record(const struct problem_sink *to, const struct s
     const struct node *n = state_node(s, e->node);
     const bool is_volume = e->kind == DATA_KIND(VOLUME);
     const char *name = is_volume && svc ? tenant_bare(e->name) : e->name;
-    if (e->lost) report_loss(to, s, *e, svc);
+    if (e->failed_over)
+        report_absent_disk(to, e, svc, name);
+    else if (e->lost)
+        report_loss(to, s, *e, svc);
     if (e->lost || !n) return;
-    if (e->salvage)
+    if (e->salvage && !*e->saved_as) /* then the snapshot has this problem */
         problem_report(
             to,
             (struct finding){.kind = PROBLEM_FAILOVER_WRITES_LOST, .node = e->node, .service = svc},

@@ -42,6 +42,8 @@ struct data_listing {
 
 static const char *entry_state(const struct state *s, const Orlop__DataEntry *e) {
     const struct node *n = state_node(s, e->node);
+    if (e->failed_over || (e->lost && !e->diverged && n && locality_is_missing(s, e->name)))
+        return "missing";
     if (e->lost) return "lost";
     if (e->diverged) return e->unsaved ? "unsaved" : "diverged";
     if (!n || !n->up) return "node down";
@@ -345,6 +347,10 @@ static bool was_volume_of(const struct app *a, const char *volume) {
     const struct spec *p;
     for (size_t i = 0; (p = app_history_at(a, i)); i++)
         if (volname_is_in_spec(p, volume)) return true;
+
+    /* `down` has ended that history. */
+    map_each (const Orlop__DataEntry, e, &a->state->data_records)
+        if (str_eq(e->name, volume) && str_eq(e->app, a->name)) return true;
     return false;
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "health.h"
 
+#include <errno.h>
 #include <stdio.h>
 
 #include "scheduler/api/describe.h"
@@ -10,6 +11,7 @@
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/problems/derive.h"
 #include "scheduler/raft/store.h"
+#include "scheduler/state/data/data_records.h"
 
 enum {
     LATE_MARGIN_MS = 10000,
@@ -59,10 +61,21 @@ static enum quorum quorum_without_primary(const struct sched *s, const struct st
     return voters == 1 && survivors ? QUORUM_NEEDS_TAKEOVER : QUORUM_ENDS;
 }
 
-static enum health assess_copy(const struct sched *s, const struct standby *b,
-                               const struct standby_facts *facts, struct err *why) {
+/* The node's error advises to delete the copy on a disk that has just returned, but that is about to become a snapshot. */
+static struct err last_copy_failure(const struct sched *s, const struct standby *b) {
     const struct standby_tracker *t = standby_tracker_find(s, b);
     struct err failure = t ? t->failure : (struct err){0};
+    for (size_t i = 0; failure.code == -EEXIST && b->row && i < b->n_volumes; i++)
+        if (data_records_volume_on_absent_disk(b->state, b->volumes[i], b->row->node))
+            err_say(&failure, -EEXIST,
+                    "node %s has the volumes from before the failover again, which are saved first",
+                    b->row->node);
+    return failure;
+}
+
+static enum health assess_copy(const struct sched *s, const struct standby *b,
+                               const struct standby_facts *facts, struct err *why) {
+    struct err failure = last_copy_failure(s, b);
     int r = b->row ? standby_check_node(b, b->node, why) : 0;
     if (r < 0)
         return r == -ENOSPC && b->node->mode == ORLOP__NODE_MODE__NODE_ACTIVE ? NO_ROOM : MISSING;
@@ -319,7 +332,7 @@ static void report_standby_problems(const struct problem_sink *to, const struct 
 /* Continues the problem that features/data reports until the snapshot exists. */
 static void report_salvaged_writes(const struct problem_sink *to, const struct app *a,
                                    const Orlop__Snap *m) {
-    char remedy[ERR_TEXT_MAX + 2 * SNAPS_NAME_MAX];
+    char remedy[2 * (ERR_TEXT_MAX + SNAPS_NAME_MAX)];
     struct finding f = {
         .kind = PROBLEM_FAILOVER_WRITES_LOST, .node = m->salvaged_node, .remedy = remedy};
     for (size_t i = 0; !f.service && i < m->n_services; i++)
@@ -334,10 +347,14 @@ static void report_salvaged_writes(const struct problem_sink *to, const struct a
             m->name);
         return;
     }
+    /* By default, the clone would be on the node whose disk may have failed. */
+    const char *primary = m->n_parts ? locality_node(a->state, m->parts[0]->place->volume) : NULL;
     snprintf(remedy, sizeof remedy,
-             "copy what is missing from `orlop clone %.64s recovered %.64s --snapshot %s`, then "
+             "copy what is missing from `orlop clone %.64s recovered %.64s --snapshot %s --node "
+             "%.64s`, then "
              "run `orlop snapshot rm %s`",
-             tenant_bare(a->name), f.service->name, m->name, m->name);
+             tenant_bare(a->name), f.service->name, m->name, primary ? primary : m->salvaged_node,
+             m->name);
     problem_report(
         to, f, "it has failed over; any writes after its last standby copy are only in snapshot %s",
         m->name);

@@ -13,7 +13,7 @@
 
 const Orlop__DataEntry *data_losses_find(const struct state *s) {
     map_each (const Orlop__DataEntry, e, &s->data_diverged)
-        if (data_is_loss(e)) return e;
+        if (data_is_loss(e) && !e->failed_over) return e;
     return NULL;
 }
 
@@ -79,7 +79,7 @@ static bool swap_replaces_loss(const Orlop__Swap *w, const Orlop__DataEntry *e) 
     const Orlop__SnapPlace__Kind kind = e->kind == DATA_KIND(VM_DISK)
                                             ? ORLOP__SNAP_PLACE__KIND__ROOT
                                             : ORLOP__SNAP_PLACE__KIND__ANONYMOUS;
-    for (size_t i = 0; data_is_loss(e) && i < w->n_fills; i++) {
+    for (size_t i = 0; data_is_loss(e) && !e->failed_over && i < w->n_fills; i++) {
         const Orlop__SwapFill *f = w->fills[i];
         const Orlop__SnapPlace *p = f->place;
         if (!*f->tree || f->if_missing) continue;
@@ -172,10 +172,11 @@ int data_losses_check_task(const struct task *t, struct err *why) {
         char what[DATA_TEXT_MAX];
         Orlop__DataEntry shown = *e;
         if (e->kind != DATA_KIND(BIND)) shown.name = tenant_bare(e->name);
-        return err_say(why, -ENODATA,
-                       "lost %.100s with node %.64s: use `orlop restore --from SOURCE`, or the "
-                       "`orlop data rm` command that `orlop status` shows",
-                       data_describe(&shown, what), e->node);
+        return err_say(
+            why, -ENODATA,
+            "lost %.100s with node %.64s: use `orlop restore APP SERVICE --from SOURCE`, or the "
+            "`orlop data rm` command that `orlop status` shows",
+            data_describe(&shown, what), e->node);
     }
     return 0;
 }

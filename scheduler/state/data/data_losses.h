@@ -10,7 +10,7 @@
 /* In Snap.left_out: some parts may be newer than the snapshot's time, so restoring it resolves no loss. */
 #define DATA_MIXED_AGE_NOTE "recent changes to some data: the backup is incomplete"
 
-/* A loss that the user has neither restored nor given up, or NULL. */
+/* A loss that the user has neither restored nor given up, and that no standby has replaced; or NULL. */
 const Orlop__DataEntry *data_losses_find(const struct state *s);
 /* -ENODATA, with a remedy, if T would start without a host path, anonymous volumes or a disk that was lost. */
 must_use int data_losses_check_task(const struct task *t, struct err *why);

@@ -34,6 +34,15 @@ const Orlop__DataEntry *data_records_diverged_volume(const struct state *s, cons
     return map_get(&s->data_diverged, data_key(&e, key));
 }
 
+const Orlop__DataEntry *data_records_volume_on_absent_disk(const struct state *s,
+                                                           const char *volume, const char *node) {
+    char key[DATA_KEY_MAX];
+    Orlop__DataEntry e = volume_entry(volume, node);
+    e.lost = e.diverged = true;
+    const Orlop__DataEntry *loss = map_get(&s->data_diverged, data_key(&e, key));
+    return loss && loss->failed_over ? loss : NULL;
+}
+
 const struct node *data_records_bind_node(const struct state *s, const char *app,
                                           const char *path) {
     map_each (const Orlop__DataEntry, e, &s->data_records)
@@ -91,6 +100,10 @@ static bool service_has_standby(const struct state *s, const Orlop__DataEntry *e
 
 int data_records_add_found_copy(struct state *s, const char *volume, const struct node *n) {
     if (!n || !data_records_is_unrecorded_copy(n, volume)) return 0;
+
+    char key[DATA_KEY_MAX];
+    const Orlop__DataEntry *absent = data_records_volume_on_absent_disk(s, volume, n->name);
+    if (absent) row_free(map_del(&s->data_diverged, data_key(absent, key)));
 
     auto_data_list struct data_list current = {0};
     int r = data_list(s, (struct data_filter){.node = locality_node(s, volume)}, &current);
@@ -243,19 +256,20 @@ int data_records_check_swap(const struct state *s, const Orlop__Swap *w, struct 
     return 0;
 }
 
-/* Records the copy of E that the fill F has left behind on a node that is down. */
+/* Records the copy of E that the fill F has left behind on a node that is down, or on a disk that has failed. */
 static int record_diverged(struct state *s, const Orlop__Swap *w, const Orlop__SwapFill *f,
                            Orlop__DataEntry e) {
-    if (e.diverged || e.per_node || f->was_lost || !data_records_fill_overwrites(f, &e)) return 0;
+    if (e.diverged || e.per_node || !data_records_fill_overwrites(f, &e)) return 0;
+    if (f->was_lost && !(w->failover && locality_awaits_losses(s))) return 0;
     if (e.kind == DATA_KIND(VOLUME)) e.node = w->failover ? w->failover->from : f->awaited;
     const struct node *n = state_node(s, e.node);
     if (!n || str_eq(e.node, f->node) || (e.kind == DATA_KIND(BIND) && n->up)) return 0;
     if (w->kind == ORLOP__SWAP__KIND__MOVE && n->up)
         return 0; /* the source node has removed its copy */
-    e.salvage = w->failover != NULL;
     e.diverged = true;
-    e.lost = false;
-    e.swap = w->id;
+    e.lost = e.failed_over = f->was_lost;
+    e.salvage = w->failover && !e.lost;
+    e.swap = e.lost ? 0 : w->id;
     e.since_unix_ms = s->now_ms;
     return data_records_add(s, &e);
 }

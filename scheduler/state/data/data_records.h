@@ -13,6 +13,9 @@
 bool data_records_has_volume(const struct state *s, const char *volume, const char *node);
 const Orlop__DataEntry *data_records_diverged_volume(const struct state *s, const char *volume,
                                                      const char *node); /* or NULL */
+/* The record that VOLUME has failed over while it was missing on NODE, or NULL. It blocks neither a standby nor a swap. */
+const Orlop__DataEntry *data_records_volume_on_absent_disk(const struct state *s,
+                                                           const char *volume, const char *node);
 /* Whether files of VOLUME on N would be a copy that the inventory lacks: its current one is on another node. */
 bool data_records_is_unrecorded_copy(const struct node *n, const char *volume);
 /* The node on which the removed APP has a host path at or below PATH, or NULL. */

@@ -392,10 +392,11 @@ int locality_check_volume_not_lost(const struct state *s, const char *volume, st
     const char *node = locality_node(s, volume);
     if (locality_is_missing(s, volume)) return fail_missing(s, volume, node, why);
     if (locality_is_on_removed_node(s, volume))
-        return err_say(why, -ENODATA,
-                       "volume %s was on node %s, which was removed: restore it with `orlop "
-                       "restore --from SOURCE`, or start empty after `orlop volume rm %s`",
-                       tenant_bare(volume), node, tenant_bare(volume));
+        return err_say(
+            why, -ENODATA,
+            "volume %s was on node %s, which was removed: restore it with `orlop "
+            "restore APP SERVICE --from SOURCE`, or start empty after `orlop volume rm %s`",
+            tenant_bare(volume), node, tenant_bare(volume));
     return err_say(why, -ENODATA,
                    "volume %s was on the former disk of node %s: restore it with `orlop restore "
                    "--from SOURCE`, "

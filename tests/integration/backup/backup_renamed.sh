@@ -32,7 +32,11 @@ expect_output 0 '^shop_old .* unused' orlop data ls shop
 
 expect_code 0 orlop -p shop down
 expect_output 1 "data-loss: db leaves its data behind in volume shop_new, and gets volume shop_newer" up newer "sleep 1d"
-expect_code 0 up new "sleep 1d"
+option=--allow=data-loss:db expect_code 0 up newer "sleep 1d"
+expect_output 0 '^shop_new .* unused' orlop data ls shop
+touch "$ORLOP_STATE_DIR/volumes/swapfile"
+expect_output 0 '^shop_new ' orlop volume ls
+expect_code 0 orlop volume rm shop_new shop_old
 
 expect_code 0 orlop -p shop down -v
 expect_code 0 up private "sleep 1d" 'x-orlop: {backup: false}'

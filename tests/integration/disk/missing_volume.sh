@@ -46,7 +46,7 @@ case_disk_is_mounted_late() {
     while_off mv "$volumes/shop_data" unmounted
     expect_missing
     expect_code 9 orlop status
-    expect_output 0 '^shop_data .* lost' orlop data ls
+    expect_output 0 '^shop_data .* missing' orlop data ls
     expect_output 1 'is missing' orlop snapshot create
     expect_output 1 'is missing' orlop volume create shop_data
     expect_output 6 'is missing' orlop up --force-recreate

@@ -20,6 +20,11 @@ reboot_with_empty_disk() {
     find "$test_dir/$1/state/volumes" -mindepth 1 -delete
     machine_boot "$1"
 }
+accept_lost_disk() {
+    expect_output 8 "accept that with .orlop data rm --node m$1 shop_" o status
+    for volume in shop_data shop_wal; do expect_code 0 o data rm --node "m$1" $volume; done
+    eventually '^$' problems
+}
 failover_output() { o failover --force --dry-run db 2>&1 | cat; }
 has_no_container() { [ -z "$(as "$1" node_processes)" ]; }
 
@@ -56,7 +61,9 @@ case_dead_disk_does_not_overwrite_the_copy() {
     expect_output 0 'writes since .*Z may be lost' o failover --yes db
     expect_db "$second" precious
     await_copy
-    expect_absent "problems" '^volume.missing$' problems
+    expect "problems" failover.writes_lost "$(problems | xargs)"
+    expect_output 0 "^shop_data .* m$second .* missing" o data ls
+    accept_lost_disk "$second"
 }
 
 case_emptied_volume_does_not_block_the_next_standby() {
@@ -69,6 +76,8 @@ case_emptied_volume_does_not_block_the_next_standby() {
     await_copy
     expect "the new standby" "$old" "$second"
     expect_output 0 'no writes were lost' o failover db
+    expect_db "$old" emptied
+    expect_code 0 o data rm --node "m$old" shop_data
     expect_db "$old" emptied
 }
 
@@ -87,7 +96,8 @@ case_disk_returns_after_the_failover() {
 
     expect_code 0 mv "$volumes"/.away/shop_{data,wal} "$volumes"
     eventually '^2$' eval 'o snapshot ls -q | grep -c failover'
-    eventually '^0$' eval 'o data ls | grep -c diverged'
+    eventually '^0$' eval 'o data ls | grep -Ec "diverged|missing"'
+    expect_absent "events" 'volume rm' o events --no-follow --since 1m
     expect_output 0 'no writes were lost' o failover db
     expect_db "$old" last
     # shellcheck disable=SC2046 # one word for each snapshot

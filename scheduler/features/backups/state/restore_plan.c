@@ -383,7 +383,7 @@ static void rewrite_data_records(struct restore_plan *p) {
     size_t kept = 0;
     for (size_t i = 0; i < m->n_data; i++) {
         Orlop__DataEntry *e = m->data[i];
-        if (e->diverged && !data_is_loss(e)) continue;
+        if (e->failed_over || (e->diverged && !data_is_loss(e))) continue;
         if (data_is_loss(e))
             ADD_LINE(
                 p, warnings,
