@@ -217,7 +217,7 @@ def costs_of_growth(rounds, records):
     paused = create()["sandboxID"]
     control("POST", f"/sandboxes/{paused}/pause")
     await_no_qemu()
-    orlop("backup", "state", "state.backup")
+    orlop("backup", "state", "--unencrypted", "state.backup")
     backup = Path("state.backup").read_bytes()
     return [cost for count in (100, records) for cost in costs_with_records(multiply(backup, paused, count), count, rounds)]
 

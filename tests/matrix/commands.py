@@ -102,7 +102,7 @@ COMMANDS = {
     "image-tag": Command("image tag busybox tagged", shows("image ls", "tagged"), DISK),
     "image-rm": Command("image rm obsolete", lacks("image ls", "obsolete"), setup=("image tag busybox obsolete",)),
     "token-create": Command("token create --role viewer", shows("token ls", "viewer"), DISK),
-    "backup": Command("backup state saved", wrote("saved")),
+    "backup": Command("backup state --unencrypted saved", wrote("saved")),
     "node-label": Command("node label {victim} rack=north", shows("node inspect {victim}", "north"), DISK),
     "node-cordon": Command("node cordon {victim}", shows("node ls", "cordon"), undo="node activate {victim}", alone=True),
     "node-rm": Command("node rm {home}", lacks("node ls", "{home}"), refused="{home}", alone=True),

@@ -18,9 +18,9 @@ static const struct usage usage = {
     .line = "backup state [OPTIONS] FILE",
     .summary = "Save the cluster state to FILE (- for stdout): apps and their revisions,\n"
                "secrets, networks, nodes, tenants and the CA key. Images and volume data are not\n"
-               "included. The file is unencrypted by default, and anyone who can read it can\n"
-               "become an administrator.",
-    .examples = "orlop backup state --encrypt state.backup",
+               "included. Anyone who can read the file can become an administrator, so it is\n"
+               "encrypted. A terminal asks for the passphrase.",
+    .examples = "orlop backup state state.backup",
     .min = 1,
     .max = 1};
 
@@ -80,7 +80,7 @@ static int backup(struct cli *cli, const char *path, const struct age_keys *who)
 }
 
 struct choice {
-    bool ask;
+    bool ask, unencrypted;
     const char *file;
     struct strv keys;
 };
@@ -88,7 +88,14 @@ struct choice {
 static int read_encryption_keys(const struct choice *choice, struct age_keys *ret,
                                 struct passphrase *passphrase) {
     struct err err = {0};
-    bool words = choice->ask || choice->file;
+    const bool has_method = choice->ask || choice->file || choice->keys.n;
+    if (choice->unencrypted)
+        return has_method ? args_error(&usage, "--unencrypted contradicts another option") : 0;
+    if (!has_method && !isatty(STDIN_FILENO))
+        return args_error(&usage, "the backup has all secrets and the CA key; use "
+                                  "--passphrase-file, --recipient or --unencrypted");
+
+    const bool words = choice->ask || choice->file || !has_method;
     if (words && choice->keys.n)
         return args_error(&usage, "cannot combine --recipient with a passphrase");
     for (size_t i = 0; i < choice->keys.n; i++)
@@ -105,7 +112,8 @@ static int read_encryption_keys(const struct choice *choice, struct age_keys *re
 int backup_state(struct cli *cli, int argc, char **argv) {
     struct choice choice = {0};
     const struct opt opts[] = {
-        {0, "encrypt", NULL, OPT_FLAG, &choice.ask, "encrypt, prompting for a passphrase"},
+        {0, "encrypt", NULL, OPT_FLAG, &choice.ask, "prompt for a passphrase, even in a pipeline"},
+        {0, "unencrypted", NULL, OPT_FLAG, &choice.unencrypted, "write the secrets in clear text"},
         {0, "passphrase-file", "FILE", OPT_TEXT, &choice.file,
          "encrypt with the passphrase on this file's first line (- for stdin)"},
         {0, "recipient", "KEY", OPT_LIST, &choice.keys,

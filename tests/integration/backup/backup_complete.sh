@@ -15,6 +15,8 @@ import busybox
 backup_local "$test_dir/repository"
 expect_output 0 "Data to back up" orlop backup setup "${repository[@]}" --schedule "$never"
 
+expect_output 2 "use --passphrase-file, --recipient or --unencrypted" orlop backup state saved </dev/null
+
 up() { # APP MOUNTS [TOP-LEVEL-KEYS]
     echo "{services: {db: {image: busybox, command: [sleep, inf], stop_signal: SIGKILL, volumes: [$2]}}, ${3-}}" >"$1.yaml"
     expect_code 0 orlop -p "$1" -f "$1.yaml" up

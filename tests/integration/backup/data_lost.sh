@@ -90,7 +90,7 @@ case_restore_resolves_it() {
     expect_code 0 orlop restore shop anonymous global host --from 1
     for service in anonymous global host; do expect_output 0 precious orlop -p shop exec -T $service cat /data/word; done
     eventually '^cache$' lost .service
-    expect_code 0 orlop backup state state-with-loss
+    expect_code 0 orlop backup state --unencrypted state-with-loss
     expect_code 0 orlop restore --force state-with-loss
     eventually '^cache$' lost .service
 }

@@ -212,9 +212,9 @@ case_tenant() {
     expect_output 0 '^acme@notes_data$' on 1 orlop data ls -q
     expect_absent "the data of shop" notes_data o data ls -q
     expect_output 5 'no such data' tenant data rm "$project/files"
-    expect_code 0 o backup state "$test_dir/with-data"
+    expect_code 0 o backup state --unencrypted "$test_dir/with-data"
     expect_code 0 tenant -p notes down -v
-    expect_code 0 o backup state "$test_dir/without-data"
+    expect_code 0 o backup state --unencrypted "$test_dir/without-data"
     expect "states with its definition" "$test_dir/with-data" "$(grep -l kept-with-data "$test_dir"/with*-data)"
 }
 

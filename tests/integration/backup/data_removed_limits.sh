@@ -144,7 +144,7 @@ case_docker_rm_while_saving_fails() {
     expect_code 0 orlop -p stuck down -v
 }
 case_state_restore_names_them() {
-    expect_code 0 orlop backup state state.backup
+    expect_code 0 orlop backup state --unencrypted state.backup
     up later
     expect_code 0 orlop -p later down
     for option in --dry-run ''; do

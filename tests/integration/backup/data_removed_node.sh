@@ -54,7 +54,7 @@ case_services_wait() {
 }
 
 case_a_new_leader_remembers_it() {
-    expect_code 0 o backup state state.backup
+    expect_code 0 o backup state --unencrypted state.backup
     expect_code 0 o restore --force state.backup
     eventually 'volume accepted_data was on node m2' o why accepted
     for app in restored accepted anonymous; do expect_empty "containers of $app" o -p $app ps --status running -q; done

@@ -10,7 +10,7 @@ app() { # NAME SERVICE-KEYS [TOP-LEVEL-KEYS]
 }
 running() { [ "$(o -p "$1" ps --status running -q | wc -l)" = "$2" ]; }
 o image import "$images/busybox.tar" busybox >/dev/null || fail "import"
-expect_code 0 o backup state empty.backup
+expect_code 0 o backup state --unencrypted empty.backup
 
 replicas='command: [sleep, infinity], deploy: {replicas: 3}'
 app db "$replicas, volumes: ['data:/data']" "volumes: {data: {name: 'data-{{.Task.Slot}}'}}"

@@ -76,8 +76,8 @@ found() { on 1 orlop node ls >/dev/null && cluster_is 3 3 1 && grep -aq "192.0.2
 wait_until 30 found || fail "machine 3 has moved: $(on 1 orlop node ls)"
 write 3
 
-on 2 orlop backup state "$test_dir/backup" >/dev/null || fail backup
-expect "a backup into a pipe" "$(head -c 8 "$test_dir/backup" | od)" "$(on 2 orlop backup state - 2>/dev/null | head -c 8 | od)"
+on 2 orlop backup state --unencrypted "$test_dir/backup" >/dev/null || fail backup
+expect "a backup into a pipe" "$(head -c 8 "$test_dir/backup" | od)" "$(on 2 orlop backup state --unencrypted - 2>/dev/null | head -c 8 | od)"
 kept=$written
 
 # Two of three are lost for good.

@@ -96,7 +96,7 @@ expect_code 6 orlop -f talk.yaml up
 expect "the last lines" "no such table" "$(sed -n 's/^talk-web-1 *| //p' <<<"$out" | sort -u)"
 
 # Of a backup's containers nothing is known until their node has spoken, and `restore` waits for that.
-expect_code 0 orlop backup state backup
+expect_code 0 orlop backup state --unencrypted backup
 expect_code 0 orlop restore --force backup
 expect_code 0 orlop -p talk exec web true
 expect_code 0 orlop -p talk down

@@ -117,7 +117,7 @@ case_roles_and_the_http_api() {
 case_backup_and_unreachable_cluster() {
     project saved 'environment: {A: "${A:?}"}'
     expect_code 0 orlop env set A=saved
-    expect_code 0 orlop backup state "$test_dir/state.backup"
+    expect_code 0 orlop backup state --unencrypted "$test_dir/state.backup"
     expect_code 0 orlop env set A=later
     expect_code 0 orlop restore --cluster --from "$test_dir/state.backup" --yes --force
     eventually 'A: saved' orlop config --stored-variables

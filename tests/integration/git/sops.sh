@@ -136,7 +136,7 @@ case_key_is_in_the_backup() {
     local recipient
     expect_code 0 orlop source key shop
     recipient=$(orlop source key shop --rotate)
-    expect_code 0 orlop backup state "$test_dir/state.backup"
+    expect_code 0 orlop backup state --unencrypted "$test_dir/state.backup"
     node_stop >/dev/null
     rm -rf "$ORLOP_STATE_DIR"
     node_start >/dev/null

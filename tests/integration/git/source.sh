@@ -348,7 +348,7 @@ case_backup_has_the_mounted_files() {
     expect_output 0 "orlop source resume saved" orlop restore --cluster --yes "${repository[@]}"
     eventually '^one$' orlop exec saved-web-1 cat /conf/site
     expect_code 0 orlop source resume saved
-    expect_code 0 orlop backup state "$test_dir/state.backup"
+    expect_code 0 orlop backup state --unencrypted "$test_dir/state.backup"
     expect_output 0 "orlop source resume saved" orlop restore --cluster --force --yes --from "$test_dir/state.backup"
 }
 

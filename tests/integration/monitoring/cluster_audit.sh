@@ -51,7 +51,7 @@ expect "--since" "[]" "$(ask audit --since 2100-01-01 --format json)"
 for context in ann viewer; do orlop --context $context audit 2>/dev/null && fail "$context read the audit log"; done
 
 echo "== it survives"
-expect_code 0 ask backup state state.backup
+expect_code 0 ask backup state --unencrypted state.backup
 expect_code 0 ask secret create later value
 expect_code 0 ask restore --force state.backup
 once ".*content-create.applied.name=later"

@@ -215,7 +215,7 @@ case_power_cut() {
 
 case_restore_of_the_cluster_state() {
     expect_code 0 acme sandbox pause "$first"
-    expect_code 0 orlop backup state saved
+    expect_code 0 orlop backup state --unencrypted saved
     expect_code 0 orlop restore --force saved
     wait_until 120 acme sandbox exec "$second" true || fail "the running sandbox does not return: $(acme sandbox ls)"
     expect_memory_kept

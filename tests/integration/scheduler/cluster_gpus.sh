@@ -65,7 +65,7 @@ expect_code 0 orlop up
 expect "after an update without a spare GPU" "m2-0 m2-1" "$(devices 2)"
 expect_code 0 orlop sim 'nodes 2' 'nodes 1 gpus=2' up
 expect_code 6 orlop sim 'nodes 2' 'nodes 1 gpus=1' up
-expect_code 0 orlop backup state saved
+expect_code 0 orlop backup state --unencrypted saved
 expect_code 0 orlop restore --force saved
 expect_code 6 orlop scale job=3
 expect_match "why" "1 without the GPUs or devices that it needs, 1 with too few unreserved generic_resources" "$(orlop why job)"

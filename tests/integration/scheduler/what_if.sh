@@ -83,7 +83,7 @@ import busybox
 sed -i 's/"0.25"/"0.01"/' compose.yaml
 expect_code 0 orlop up
 before=$(orlop ps -q)
-expect_code 0 orlop backup state state
+expect_code 0 orlop backup state --unencrypted state
 for from in --from-cluster --from-backup=state; do
     expect_code 0 orlop sim "$from" up 'nodes 1' 'scale shop web=8'
     expect "as it is" "(as it is) 0 0 0 5 0 1 of 1" "$(row 1 | cut -d ' ' -f 1-11)"

@@ -70,7 +70,7 @@ case_wrong_arguments() {
     expect_output 2 "an app needs --from" orlop restore shop
     expect_output 2 "path does not apply" orlop restore --cluster --path /data
     expect_output 1 "not an Orlop backup" orlop restore --cluster --force --from compose.yaml
-    expect_code 0 orlop backup state state.file
+    expect_code 0 orlop backup state --unencrypted state.file
     expect_output 2 "use --yes" orlop restore --cluster --force --from state.file
     expect_output 2 "force does not apply" orlop restore --from one --force
     expect_output 5 "no snapshot or file none" orlop restore --from none

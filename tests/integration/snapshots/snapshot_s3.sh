@@ -41,7 +41,7 @@ expect_code 0 orlop up
 expect_match "up warns" "cannot copy snapshots to s3:offsite: no such secret" "$out"
 wait_until 60 has_problem snapshot.failed || fail "no problem: $(orlop status)"
 expect_match "why" "db: the scheduled snapshot failed" "$(orlop why)"
-orlop backup state state.backup >/dev/null || fail "backup"
+orlop backup state --unencrypted state.backup >/dev/null || fail "backup"
 printf '\xef\xbb\xbfurl = %s \r\n \t\r\nregion="us-east-1"\r\naccess_key=%s\t\r\nsecret_key='"'%s'"' \r\n' \
     "$S3_ENDPOINT/$S3_BUCKET" "$S3_ACCESS_KEY" "$S3_SECRET_KEY" | orlop secret create offsite - >/dev/null || fail "secret"
 orlop exec -T db sh -c 'echo saved >/data/new && mv /data/new /data/word' || fail "write"

@@ -222,7 +222,7 @@ case_state_restore_names_the_copies_that_it_deletes() {
     write_shop 1s
     expect_code 0 o up
     await_copy
-    expect_code 0 o backup state state.backup
+    expect_code 0 o backup state --unencrypted state.backup
     put newest
     await_copy
     machine_kill "$primary"

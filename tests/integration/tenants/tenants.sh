@@ -125,7 +125,7 @@ says "no such tenant: globex" 5 as_tenant acme --tenant globex ps
 says "no such tenant: nobody" 5 as_tenant acme --tenant nobody ps
 expect "its own quota" acme "$(as_tenant acme tenant ls -q)"
 says "no such tenant: globex" 5 as_tenant acme tenant inspect globex
-for verb in "node ls" "tenant rm acme" "image prune -f" "token create" "ca ls" "backup state x" "volume create x"; do
+for verb in "node ls" "tenant rm acme" "image prune -f" "token create" "ca ls" "backup state --unencrypted x" "volume create x"; do
     # shellcheck disable=SC2086
     says "for the cluster's administrators" 7 as_tenant acme $verb
 done

@@ -22,18 +22,18 @@ static void test_backup_is_whole_and_leaves_pipes_and_devices(void **state) {
     struct rig *r = *state;
     struct stat st;
     char got[8] = "";
-    assert_int_equal(verb(r, "backup state file"), EXIT_OK);
+    assert_int_equal(verb(r, "backup state --unencrypted file"), EXIT_OK);
     assert_int_equal(stat("file", &st), 0);
     assert_int_equal(st.st_size, 6);
     assert_int_equal(access("file.part", F_OK), -1);
     assert_int_equal(mkfifo("pipe", 0600), 0);
     auto_fd int reader = open("pipe", O_RDWR | O_NONBLOCK | O_CLOEXEC);
-    assert_int_equal(verb(r, "backup state pipe"), EXIT_OK);
+    assert_int_equal(verb(r, "backup state --unencrypted pipe"), EXIT_OK);
     assert_int_equal(read(reader, got, sizeof got), 6);
     assert_string_equal(got, "backup");
     assert_true(stat("pipe", &st) == 0 && S_ISFIFO(st.st_mode));
     assert_int_equal(symlink("/dev/full", "full"), 0);
-    assert_int_equal(verb(r, "backup state full"), EXIT_FAILED);
+    assert_int_equal(verb(r, "backup state --unencrypted full"), EXIT_FAILED);
     assert_string_equal(r->err, "orlop: No space left on device\n");
 }
 
@@ -44,18 +44,18 @@ static void test_backup_is_for_nobody_who_waits_for_it(void **state) {
     char got[8] = "";
     auto_fd int theirs = open("file.part", O_RDWR | O_CREAT | O_CLOEXEC, 0666);
     assert_true(theirs >= 0);
-    assert_int_equal(verb(r, "backup state file"), EXIT_OK);
+    assert_int_equal(verb(r, "backup state --unencrypted file"), EXIT_OK);
     assert_int_equal(pread(theirs, got, sizeof got, 0), 0);
     assert_true(stat("file", &st) == 0 && st.st_size == 6 && (st.st_mode & 0777) == 0600);
     if (geteuid() != 0) return;
     assert_int_equal(mkfifo("theirs", 0600), 0);
     assert_int_equal(chown("theirs", 65534, 65534), 0);
     auto_fd int reader = open("theirs", O_RDWR | O_NONBLOCK | O_CLOEXEC);
-    assert_int_equal(verb(r, "backup state theirs"), EXIT_FAILED);
+    assert_int_equal(verb(r, "backup state --unencrypted theirs"), EXIT_FAILED);
     assert_string_equal(r->err,
                         "orlop: theirs is not a regular file, and belongs to another user\n");
     assert_int_equal(setenv("SUDO_UID", "65534", 1), 0);
-    assert_int_equal(verb(r, "backup state theirs"), EXIT_OK);
+    assert_int_equal(verb(r, "backup state --unencrypted theirs"), EXIT_OK);
     assert_int_equal(unsetenv("SUDO_UID"), 0);
     assert_int_equal(read(reader, got, sizeof got), 6);
 }
@@ -79,9 +79,9 @@ static void test_backup_is_for_no_pipe_that_comes_and_goes(void **state) {
     assert_int_equal(chown("theirs", 65534, 65534), 0);
     auto_fd int reader = open("theirs", O_RDWR | O_NONBLOCK | O_CLOEXEC);
     dodges = true;
-    int gone = verb(r, "backup state theirs");
+    int gone = verb(r, "backup state --unencrypted theirs");
     write_file(r, "decoy", "");
-    int replaced = verb(r, "backup state theirs");
+    int replaced = verb(r, "backup state --unencrypted theirs");
     dodges = false;
     assert_true(read(reader, got, sizeof got) < 0 && errno == EAGAIN);
     assert_int_equal(gone, EXIT_NOT_FOUND);
@@ -94,7 +94,7 @@ static void test_backup_is_encrypted_for_who_has_the_passphrase(void **state) {
     struct stat st;
     write_file(r, "word", "correct horse\n");
     write_file(r, "other", "correct house\n");
-    assert_int_equal(verb(r, "backup state plain"), EXIT_OK);
+    assert_int_equal(verb(r, "backup state --unencrypted plain"), EXIT_OK);
     assert_non_null(strstr(r->out, "plain: 6 B, not encrypted\n"));
     assert_int_equal(verb(r, "backup state --passphrase-file word file"), EXIT_OK);
     assert_null(strstr(r->out, "not encrypted"));
@@ -109,6 +109,7 @@ static void test_backup_is_encrypted_for_who_has_the_passphrase(void **state) {
     assert_int_equal(verb(r, "backup state --passphrase-file word --recipient age1 file"),
                      EXIT_USAGE);
     assert_int_equal(verb(r, "backup state --recipient age1 file"), EXIT_USAGE);
+    assert_int_equal(verb(r, "backup state --unencrypted --passphrase-file word file"), EXIT_USAGE);
 }
 
 static void test_logs_are_prefixed_and_never_torn(void **state) {
