@@ -163,10 +163,10 @@ struct compose_project {
     struct cf_stored_file *stored_files;
     size_t n_stored_files;
     bool stored_fetched, lacks_variables;
-    bool shell_overrides, is_commit; /* from the options */
-    struct cf_node *origins;         /* a list: cf_origin_of() */
-    struct cf_node *used;            /* the names of the variables that were read */
-    bool survey;                     /* as in the options, which end with the load */
+    bool shell_overrides, is_commit, is_preview; /* from the options */
+    struct cf_node *origins;                     /* a list: cf_origin_of() */
+    struct cf_node *used;                        /* the names of the variables that were read */
+    bool survey;                                 /* as in the options, which end with the load */
     struct cf_node *missing_variables, *missing_files; /* maps without values; NULL: none */
     bool name_is_guess;                                /* `name:` could not be interpolated */
     struct cf_node *inactive;                          /* services whose profiles are not active */

@@ -66,6 +66,8 @@ struct compose_options {
     bool hide_host;     /* ignore `environ`, and let ${PWD} be "." */
     bool
         shell_overrides; /* a variable of the process replaces a stored one, instead of being an error */
+    /* Set for a preview, which gets nothing from the shell, nor from env files for which this is false. */
+    bool (*is_tracked)(const char *path);
     bool stay_in_directory; /* look for the Compose file only in the working directory */
     bool no_interpolate, no_path_resolution, no_env_resolution, no_consistency;
     bool

@@ -64,6 +64,30 @@ static bool choose_sops_values(struct compose_project *c) {
     return true;
 }
 
+/* In the directory from which the original was deployed, such a file has its secrets. */
+bool cf_withholds_env_file(struct compose_project *c, const char *path, bool required,
+                           const struct cf_node *at) {
+    if (!c->is_preview) return false;
+
+    const char *full = cf_full_path(c, path);
+    const struct strv *named = &c->options->env_files;
+    for (size_t i = 0; i < named->n; i++)
+        if (str_eq(full, cf_path_join(c, c->cwd, named->v[i]))) return false;
+    if (access(full, F_OK) < 0 || c->options->is_tracked(full)) return false;
+
+    if (required)
+        cf_issue(
+            c, at, "env-file",
+            "%.200s is not in Git, and may have the original's secrets: store a file for previews "
+            "with `orlop env set --previews --path`, or pass this one with --env-file",
+            path);
+    else
+        cf_warn(c, at, "env-file",
+                "%.200s is not in Git, so the preview does not get it; --env-file would pass it",
+                path);
+    return true;
+}
+
 /* Returns the file's number; -1 after an issue, or if an OPTIONAL file does not exist. */
 static int64_t open_env_file(struct compose_project *c, const char *path, bool optional,
                              const struct cf_node *at) {
@@ -72,6 +96,7 @@ static int64_t open_env_file(struct compose_project *c, const char *path, bool o
     if (optional && !cf_is_frozen(c, full) &&
         (!is_found(c, full) || (!c->sent && (stat(full, &st) < 0 || S_ISDIR(st.st_mode)))))
         return -1;
+    if (cf_withholds_env_file(c, path, !optional, at)) return -1;
 
     const int64_t file = cf_file_read(c, full, path, ".", at);
     if (file >= 0) c->files[file]->optional = optional;

@@ -49,19 +49,22 @@ const struct cf_env *cf_env_append(struct compose_project *c, const struct cf_en
     return e;
 }
 
-/* A variable that was exported for local work must not replace production's. */
+/* A variable that was exported for local work must not replace production's, nor one of production reach a preview. Ignoring
+ * it could deploy something else than was meant, such as the default in ${TAG:-latest}. */
 static void check_shell_agrees(struct compose_project *c, const char *name,
                                const struct cf_node *at) {
     const char *shell = cf_get_str(c->environ, name),
                *stored = cf_get_str(c->env_stored.vars, name);
-    if (!shell || !stored || str_eq(shell, stored) || c->shell_overrides || c->is_commit) return;
-
     const char *named = c->env_files_named ? cf_get_str(c->env_dot.vars, name) : NULL;
-    if (!named || !str_eq(named, shell))
+    if (!shell || c->shell_overrides || c->is_commit) return;
+    if ((stored && str_eq(shell, stored)) || (named && str_eq(shell, named))) return;
+
+    const bool is_path = str_eq(name, "PWD") || str_eq(name, "HOME");
+    if (stored || (c->is_preview && !is_path))
         cf_issue(c, at, "variable-conflict",
-                 "variable %.100s is set in your shell, and the app stores another value; unset "
-                 "it, or pass it with --env-file",
-                 name);
+                 "variable %.100s is set in your shell, %s; unset it, or pass it with --env-file",
+                 name,
+                 stored ? "and the app stores another value" : "from which a preview gets nothing");
 }
 
 const char *cf_variable(struct compose_project *c, const struct cf_env *env, const char *name,

@@ -192,6 +192,7 @@ int compose_load(const struct compose_options *o, struct compose_project **ret) 
     c->survey = o->survey;
     c->shell_overrides = o->shell_overrides;
     c->is_commit = o->commit != NULL;
+    c->is_preview = o->is_tracked != NULL;
     int r = cf_guard(c, load, NULL);
     cf_sort_issues(c);
     if (r < 0) cf_no_memory_issue(c);

@@ -33,6 +33,9 @@ const char *cf_full_path(struct compose_project *c, const char *path);
 bool cf_find_files(struct compose_project *c, struct cf_node **ret_paths);
 /* FILES: the documents of each. */
 bool cf_find_name(struct compose_project *c, const struct cf_node *files);
+/* Whether a preview must do without the existing env file at PATH. That is an error if it is REQUIRED, or else a warning. */
+bool cf_withholds_env_file(struct compose_project *c, const char *path, bool required,
+                           const struct cf_node *at);
 /* Reads env files into a new mapping; ENV takes precedence. A missing file is an error unless OPTIONAL. */
 struct cf_node *cf_read_env_files(struct compose_project *c, const struct cf_node *paths,
                                   const struct cf_env *env, bool optional,

@@ -35,6 +35,7 @@ static bool read_one(struct compose_project *c, const struct cf_node *entry, con
         return false;
     }
     if (!check_format(c, entry, kind)) return true;
+    if (str_eq(kind, "env-file") && cf_withholds_env_file(c, path, required, entry)) return true;
 
     const int64_t file = cf_file_read(c, full, path, ".", entry);
     if (file >= 0) c->files[file]->optional = !required;

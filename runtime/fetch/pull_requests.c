@@ -2,6 +2,7 @@
 /* Lists the open pull requests of a repository on Gitea, GitHub or GitLab. The scheduler removes the previews of all others,
  * so any response that leaves a doubt fails the whole job. */
 #include <errno.h>
+#include <fnmatch.h>
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -51,6 +52,22 @@ static enum origin gitlab_origin(const json_t *pull) {
                                 json_object_get(pull, "target_project_id"));
 }
 
+/* Only GitHub says what an author is. GitLab names the users of access tokens and service accounts by a pattern, and
+ * elsewhere the usual tools run under ordinary accounts. */
+static bool is_from_bot(const json_t *pull) {
+    static const char *const patterns[] = {
+        "project_[0-9]*_bot*", "group_[0-9]*_bot*", "service_account_*", "*renovate*",
+        "*dependabot*",        "gitea-actions",     "forgejo-actions"};
+    const json_t *user = json_object_get(pull, "user");
+    const char *type = json_string_value(json_object_get(user, "type"));
+    const char *name =
+        json_string_value(user ? json_object_get(user, "login")
+                               : json_object_get(json_object_get(pull, "author"), "username"));
+    for (size_t i = 0; name && i < array_len(patterns); i++)
+        if (fnmatch(patterns[i], name, FNM_CASEFOLD) == 0) return true;
+    return type && str_eq(type, "Bot");
+}
+
 /* The lists start with the oldest request, so that a new one shifts no page. */
 static const struct provider {
     const char *name, *collection, *query, *number_key, *open_state;
@@ -73,7 +90,8 @@ static const struct provider *find_provider(const char *name) {
 struct listing {
     struct job_client *client;
     const struct provider *provider;
-    const char *repository_url, *authorization;
+    const Orlop__PullRequestJob *job;
+    const char *authorization;
     Orlop__PullRequestResult *result;
     struct err *err;
 };
@@ -81,6 +99,12 @@ struct listing {
 static bool is_listed(const struct listing *l, uint64_t number) {
     for (size_t i = 0; i < l->result->n_open; i++)
         if (l->result->open[i]->number == number) return true;
+    return false;
+}
+
+static bool has_preview(const struct listing *l, uint64_t number) {
+    for (size_t i = 0; i < l->job->n_known; i++)
+        if (l->job->known[i] == number) return true;
     return false;
 }
 
@@ -115,12 +139,16 @@ static int add_if_open_and_trusted(struct listing *l, const json_t *pull) {
     const enum origin origin = l->provider->origin(pull);
     if (origin == ORIGIN_UNKNOWN) return fail_with_unexpected_response(l);
     if (origin == ORIGIN_FORK || is_listed(l, (uint64_t) number)) return 0;
+
+    /* A dependency's new version would run on a copy of the data before anyone has looked at it. */
+    if (!l->job->bots && is_from_bot(pull) && !has_preview(l, (uint64_t) number)) return 0;
     return append(l, (uint64_t) number, title);
 }
 
 /* SUFFIX follows the URL of the repository's pull requests. */
 static int get(struct listing *l, const char *suffix, json_t **ret) {
-    auto_free char *url = mem_printf("%s/%s%s", l->repository_url, l->provider->collection, suffix);
+    auto_free char *url =
+        mem_printf("%s/%s%s", l->job->repository_url, l->provider->collection, suffix);
     if (!url) return err_say(l->err, -ENOMEM, "out of memory");
     const struct http_call call = {.url = url, .authorization = l->authorization};
     return job_request_json(l->client, call, ret, l->err);
@@ -180,7 +208,7 @@ int pull_requests_run_job(struct job_client *c, const Orlop__PullRequestJob *job
     auto_free char *authorization = mem_printf("Bearer %s", job->token);
     struct listing l = {.client = c,
                         .provider = find_provider(job->provider),
-                        .repository_url = job->repository_url,
+                        .job = job,
                         .authorization = authorization,
                         .result = ret,
                         .err = err};

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* orlop preview: short-lived copies of an app that run other code. The scheduler copies the data and rewrites the manifest. */
 #include <stdio.h>
-#include <unistd.h>
 
 #include "cli/client/open.h"
 #include "cli/commands/subcommand.h"
@@ -92,7 +91,7 @@ static int preview_enable(struct cli *cli, int argc, char **argv) {
     Orlop__PreviewSettings m = ORLOP__PREVIEW_SETTINGS__INIT;
     auto_strv struct strv shared = {0};
     uint32_t ttl_s = 0;
-    bool pull_requests = false;
+    bool pull_requests = false, bots = false;
     const struct opt opts[] = {
         {0, "domain", "DOMAIN", OPT_TEXT, &m.domain,
          "previews serve at APP-NAME.DOMAIN (required)"},
@@ -103,6 +102,8 @@ static int preview_enable(struct cli *cli, int argc, char **argv) {
          "a variable, secret or host path that previews get too (repeatable)"},
         {0, "pull-requests", NULL, OPT_FLAG, &pull_requests,
          "keep a preview for each open pull request of the app's Git source"},
+        {0, "bots", NULL, OPT_FLAG, &bots,
+         "with --pull-requests, also for those that bots have opened"},
         {0}};
     auto_args struct args args = {0};
     auto_client struct client *c = NULL;
@@ -110,6 +111,9 @@ static int preview_enable(struct cli *cli, int argc, char **argv) {
     if (r) return args_exit(r);
     if (!*m.domain) return args_error(&enable_usage, "--domain is required");
 
+    if (bots && !pull_requests) return args_error(&enable_usage, "--bots needs --pull-requests");
+
+    m.bots = bots;
     m.ttl_ms = ttl_s * INT64_C(1000);
     m.shared = shared.v;
     m.n_shared = shared.n;
@@ -139,17 +143,6 @@ static int preview_disable(struct cli *cli, int argc, char **argv) {
 }
 
 /* --- up -------------------------------------------------------------------------------------- */
-
-/* In the directory from which the original was deployed, .env has its secrets. */
-static int check_env_file_is_explicit(const struct cli *cli, const char *directory) {
-    if (cli->project.env_files.n) return 0;
-    auto_free char *path = need(mem_printf("%s/.env", directory));
-    if (access(path, F_OK) < 0) return 0;
-    return cli_fail(EXIT_USAGE,
-                    "%s may have the original's secrets; move it away, or pass '--env-file .env' "
-                    "to give them to the preview",
-                    path);
-}
 
 static int open_and_wait(struct cli *cli, Orlop__PreviewRequest *q, uint32_t timeout_s) {
     auto_client struct client *c = NULL;
@@ -200,8 +193,6 @@ static int preview_up(struct cli *cli, int argc, char **argv) {
     if (r) return r;
     if (!directory)
         return cli_fail(EXIT_MANIFEST, "there is no Compose file to preview; name one with -f");
-    r = check_env_file_is_explicit(cli, directory);
-    if (r) return r;
 
     q.app = original;
     q.name = args.operands[0];

@@ -10,6 +10,7 @@
 #include "cli/client/stored_variables.h"
 #include "cli/compose/pre_start.h"
 #include "cli/core/consent.h"
+#include "cli/core/git_tracked.h"
 #include "cli/core/mode.h"
 #include "cli/core/project.h"
 #include "cli/operations/up/lifecycle.h"
@@ -160,7 +161,9 @@ int up_deploy_preview(struct cli *cli, const char *app, bool builds, uint32_t ti
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     cli->project.name = app;
     int r = settle(cli, &up);
-    if (!r) r = stored_variables_load_project(cli, NULL, &c, &p);
+    if (!r)
+        r = stored_variables_load_project(
+            cli, &(struct compose_options){.is_tracked = git_is_tracked}, &c, &p);
     if (!r) r = deploy_app(cli, steal_ptr(&c), &up, &(struct args){0}, p, &a);
     cli->project.name = original;
     compose_project_free(p);

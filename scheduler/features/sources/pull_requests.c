@@ -247,6 +247,8 @@ static int start_job(struct tracker *t, const Orlop__StoredSource *m, struct err
     for (size_t i = 0; i < n; i++)
         if (previews[i]->pull_request && !str_eq(previews[i]->state, PREVIEW_REMOVING))
             q.known[q.n_known++] = previews[i]->pull_request;
+    const Orlop__PreviewSettings *settings = state_preview_settings(&t->sched->state, t->app);
+    q.bots = settings && settings->bots;
     q.provider = m->settings->status_provider;
     q.repository_url = url;
     q.token = m->credentials->status_token;

@@ -37,11 +37,12 @@ def pull(number, is_gitlab):
     if not text:
         return None
     state, origin, title = text.split(" ", 2)
-    head = HEAD_IDS[origin]
+    is_bot = origin == "bot"
+    head = HEAD_IDS["branch" if is_bot else origin]
     if is_gitlab:
         return {"id": 1000 + number, "iid": number, "title": title, "state": "opened" if state == "open" else "merged",
-                "source_project_id": head, "target_project_id": REPOSITORY_ID}
-    return {"id": 1000 + number, "number": number, "title": title, "state": state,
+                "author": {"username": "project_7_bot_4ffca233" if is_bot else "ann"}, "source_project_id": head, "target_project_id": REPOSITORY_ID}
+    return {"id": 1000 + number, "number": number, "title": title, "state": state, "user": {"login": "updater", "type": "Bot" if is_bot else "User"},
             "head": {"repo": head and {"id": head}}, "base": {"repo": {"id": REPOSITORY_ID}}}
 
 

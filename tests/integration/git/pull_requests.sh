@@ -123,6 +123,17 @@ open_pulls() {
 sync_source() { expect_code 0 orlop source sync "$1"; }
 requests() { cat "$forge/requests"; }
 
+case_bots_get_previews_only_on_request() {
+    start bots github
+    open_pulls 1 2 && forge_pull 2 "open bot Update a dependency"
+    expect_code 0 enable bots
+    has_previews bots pr-1
+    expect_code 0 enable bots --bots
+    sync_source bots
+    has_previews bots 'pr-1 pr-2'
+    finish bots --allow data-loss
+}
+
 case_failed_listing_removes_nothing() {
     start hub github
     open_pulls 1 2 3
@@ -189,7 +200,7 @@ case_limit_and_simultaneous_webhooks() {
 
 case_gitlab_and_changes_of_the_source() {
     start lab gitlab
-    forge_push refs/merge-requests/1/head && forge_pull 1 "open branch Change" && forge_pull 2 "open fork Foreign"
+    forge_push refs/merge-requests/1/head && forge_pull 1 "open branch Change" && forge_pull 2 "open fork Foreign" && forge_pull 3 "open bot Update"
     # GitLab refuses to repeat this status, as after a change of leader.
     curl -sSf -o /dev/null -H "Authorization: Bearer mock-token" -d '{"name": "orlop/lab-pr-1", "state": "running"}' \
         "$forge_url/api/v4/projects/team%2Flab/statuses/$commit" || fail "the first status"

@@ -59,9 +59,6 @@ case_bad_requests() {
     for name in A a_b a--b a- "" "$(printf %060d 0)"; do expect_output 1 "invalid preview name|at most 54" orlop preview up "$name"; done
     expect_output 1 "last for at most" orlop preview up a --ttl 8d
     expect_output 5 "has no preview" orlop preview rm a
-    touch .env
-    expect_output 2 "may have the original's secrets" orlop preview up a
-    rm .env
     expect_empty "previews" orlop preview ls -q
 }
 
@@ -91,6 +88,23 @@ case_data_hosts_and_variables() {
     expect "the original" "original original" "$(get shop.test rows) $(cat files/rows)"
 }
 
+case_nothing_comes_from_the_shell_or_untracked_files() {
+    V=secret expect_output 3 "V is set in your shell, from which a preview gets nothing" orlop preview up a
+    echo V=secret | tee .env >production.env
+    with 'env_file: production.env'
+    expect_output 3 "production.env is not in Git" orlop "${more[@]}" preview up a
+    expect_output 0 "\.env is not in Git" orlop preview up a
+    expect "the variable" 1 "$(in_app shop-a 'echo $V')"
+
+    git init -q . && mv .env untracked && ln -s untracked .env && git add .env
+    expect_output 0 "\.env is not in Git" orlop preview up a
+    rm .env && echo V=1 >.env && echo SHARED=yes >production.env && git add .env production.env
+    expect_code 0 orlop "${more[@]}" preview up a
+    expect_absent "warnings" "not in Git" echo "$out"
+    expect "the tracked file's variable" yes "$(in_app shop-a 'echo $SHARED')"
+    rm -r .git .env
+}
+
 case_no_revision_has_the_originals_secrets() {
     expect_output 0 test orlop app diff shop-a --from 1 --to 2 --show-values
     expect_absent "the first revision" real echo "$out"
@@ -114,7 +128,7 @@ case_updates_keep_the_data_and_ignore_the_limit() {
     for pid in "${pids[@]}"; do wait "$pid" || fail "a simultaneous preview up"; done
     expect "previews" "a b" "$(orlop preview ls -q | xargs)"
     expect_output 1 "limit of 2" orlop preview up c
-    V=2 expect_code 0 orlop preview up a
+    expect_code 0 orlop --env-file <(echo V=2) preview up a
     expect "the update" "2 preview" "$(in_app shop-a 'echo $V $(cat /data/rows)')"
     expect_code 0 orlop app rollback shop-a --all
     eventually '^preview$' get shop-a.pre.test rows
@@ -154,7 +168,8 @@ case_secrets_and_host_paths_must_be_shared() {
 case_a_deployer_has_the_originals_rights() {
     sed 's|"./files:/files", ||' compose.yaml >remote.yaml
     expect_code 0 orlop context create ci --host 127.0.0.1 --token "$(orlop token create --user ci --app shop --build --base-image busybox 2>/dev/null)"
-    V=3 expect_output 0 "^http://shop-ci.pre.test$" orlop --context ci -f remote.yaml preview up ci
+    echo V=3 >ci.env
+    expect_output 0 "^http://shop-ci.pre.test$" orlop --env-file ci.env --context ci -f remote.yaml preview up ci
     eventually '^original$' get shop-ci.pre.test rows
     expect_code 0 orlop --context ci -p shop preview rm ci
     expect_output 7 "deploy token" orlop --context ci preview enable shop --domain other.test
@@ -247,7 +262,8 @@ YAML
     expect_code 0 orlop -f stack.yaml up
     expect_code 0 orlop -p stack exec -T --index 2 web sh -c 'echo second >/slot/rows' </dev/null
     expect_code 0 orlop preview enable stack --domain pre.test
-    CODE=1 expect_output 6 migrate orlop -f stack.yaml preview up a
+    echo CODE=1 >failing.env
+    expect_output 6 migrate orlop --env-file failing.env -f stack.yaml preview up a
     expect_output 0 "^http://stack-a.pre.test$" orlop -f stack.yaml preview up a --wait-timeout 120
     expect_output 0 '^second$' orlop -p stack-a exec -T --index 2 web cat /slot/rows </dev/null
     sed -i 's|-h, /slot]|-h, /slot, -v]|' stack.yaml

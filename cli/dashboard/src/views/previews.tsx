@@ -57,6 +57,9 @@ const configure = (app: string, old?: PreviewSettings): Action => ({
       <CheckField name="pull_requests" checked={old?.pull_requests}>
         Keep a preview for each open pull request
       </CheckField>
+      <CheckField name="bots" checked={old?.bots}>
+        Also for the pull requests of bots
+      </CheckField>
     </>
   ),
   async run(form) {
@@ -67,6 +70,7 @@ const configure = (app: string, old?: PreviewSettings): Action => ({
       ttl_ms: Math.round(Number(form.get("hours")) * HOUR_MS),
       max: Number(form.get("max")),
       pull_requests: form.has("pull_requests"),
+      bots: form.has("bots"),
     };
     await call("preview-configure", { app, settings });
     return `${app}: saved the preview settings`;
