@@ -15,6 +15,7 @@
 #include "proto/base/err.h"
 
 #define EGRESS_NONE "none"
+#define EGRESS_ANY "any" /* in a request: no policy */
 
 enum { EGRESS_RULES_MAX = 64 };
 /* Buffer sizes, including the NUL. */

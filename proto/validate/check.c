@@ -11,6 +11,7 @@
 #include "proto/base/map.h"
 #include "proto/base/str.h"
 #include "proto/model/device_kinds.h"
+#include "proto/model/egress.h"
 #include "proto/model/ipv6.h"
 #include "proto/model/macvlan.h"
 #include "proto/model/standby.h"
@@ -315,6 +316,7 @@ static int check(const Orlop__App *a, enum origin from, size_t *ret_service, str
                        CHECK_SERVICES_MAX);
     size_t total = 0;
     int r = kept ? 0 : check__tenant_definition_limits(a, err);
+    if (!r) r = egress_check(a->clone_egress, err);
     if (!r) r = check_networks(a, err);
     if (!r) r = check_volumes(a, from == STORED, err);
     if (!r) r = check_contents(a->secrets, a->n_secrets, "secret", &total, err);

@@ -24,7 +24,12 @@ static void explain_denials(struct why *w, const struct task *t, const struct de
 
 static void explain_policies(struct why *w, const struct task *t) {
     const Orlop__Tenant *tenant = state_tenant(w->d.s, t->spec->app->tenant);
-    if (*t->def->def->egress)
+    if (*t->spec->app->clone_egress && str_eq(t->def->def->egress, t->spec->app->clone_egress))
+        why_printf(w,
+                   "%s: this clone has the secrets of %s, so its egress policy is %s; for another "
+                   "one, clone again with --egress",
+                   t->service->name, t->def->def->cloned_from, t->def->def->egress);
+    else if (*t->def->def->egress)
         why_printf(w, "%s: x-orlop.egress is %s", t->service->name, t->def->def->egress);
     if (tenant && *tenant->egress)
         why_printf(w, "%s: the egress policy of tenant %s is %s", t->service->name, tenant->name,

@@ -4,6 +4,7 @@
 #include "cli/client/open.h"
 #include "cli/commands/subcommand.h"
 #include "cli/core/args.h"
+#include "cli/core/egress_option.h"
 #include "cli/operations/up/swap_follow.h"
 #include "cli/output/render.h"
 #include "proto/model/snapshot_names.h"
@@ -14,7 +15,7 @@ static const struct usage clone_usage = {
     .line = "clone [OPTIONS] APP NEW-APP [SERVICE...]",
     .summary = "Run a copy of an app, with copies of its volumes and files. The clone has its\n"
                "own networks and ports, and no routes or schedules. With SERVICEs, it has only\n"
-               "those. It has the original's secrets, and can reach the same external systems.",
+               "those. It has the original's secrets, so it reaches nothing outside itself.",
     .examples = "orlop clone shop shop-test\n"
                 "orlop clone shop monday --snapshot before-upgrade --node m3\n"
                 "orlop clone shop yesterday db --backup latest",
@@ -59,6 +60,7 @@ int cmd_clone(struct cli *cli, int argc, char **argv) {
     char *snapshot = NULL, *backup = NULL, *node = NULL;
     uint32_t timeout_s = 0;
     bool binds = false, detach = false;
+    auto_strv struct strv rules = {0};
     auto_args struct args args = {0};
     const struct opt opts[] = {
         {0, "snapshot", "SNAPSHOT", OPT_TEXT, &snapshot,
@@ -70,6 +72,7 @@ int cmd_clone(struct cli *cli, int argc, char **argv) {
          "also copy the project's bind mounts that have backup: false"},
         {0, "node", "NODE", OPT_TEXT, &node,
          "run the clone on this node (default: the original's nodes)"},
+        {0, "egress", "RULE", OPT_LIST, &rules, EGRESS_OPTION_HELP},
         {'d', "detach", NULL, OPT_FLAG, &detach, "return once the operation has started"},
         {0, "wait-timeout", "TIME", OPT_SECONDS, &timeout_s, "maximum time to wait"},
         {0}};
@@ -81,6 +84,11 @@ int cmd_clone(struct cli *cli, int argc, char **argv) {
         return args_error(&clone_usage, "a name must not be empty");
     if (snapshot && backup)
         return args_error(&clone_usage, "--snapshot and --backup are mutually exclusive");
+    struct egress_option egress = {.rules = rules};
+    r = egress_option_join(&clone_usage, &egress);
+    if (r) return r;
+
+    if (rules.n) q.egress = *egress.policy ? egress.policy : EGRESS_ANY;
     q.services = args.operands + 2;
     q.n_services = (size_t) args.n - 2;
     q.binds = binds;
@@ -90,9 +98,9 @@ int cmd_clone(struct cli *cli, int argc, char **argv) {
     r = client_open(cli, &c);
     if (r) return r;
     r = begin_clone(c, q, backup);
-    if (!r)
-        render_message("The clone has the original's secrets, and can reach the same external "
-                       "systems. A preview gets its own secrets.");
+    if (!r && !rules.n)
+        render_message("The clone has the original's secrets, so it reaches nothing outside "
+                       "itself; --egress changes that.");
     if (!r && !detach) r = swap_follow(c, q.name, timeout_s);
     return r;
 }

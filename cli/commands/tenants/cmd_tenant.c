@@ -9,11 +9,11 @@
 #include "cli/commands/subcommand.h"
 #include "cli/core/args.h"
 #include "cli/core/duration.h"
+#include "cli/core/egress_option.h"
 #include "cli/core/quantity.h"
 #include "cli/output/inspect_print.h"
 #include "cli/output/render.h"
 #include "proto/base/mem.h"
-#include "proto/model/egress.h"
 #include "tenant_support.h"
 
 static const struct usage create_usage = {
@@ -69,8 +69,8 @@ struct tenant_options {
     const char *isolation, *cpus, *memory, *disk, *tasks, *volumes, *ports, *requests, *connections,
         *bandwidth, *disk_rate, *cpuset, *app, *userns, *default_cpus, *sandboxes,
         *sandbox_templates, *keep_sandboxes, *paused_ttl, *default_memory; /* NULL: unchanged */
-    struct strv hosts, egress_rules;
-    char egress[EGRESS_POLICY_MAX + 1]; /* the rules, joined; one byte more reveals truncation */
+    struct strv hosts;
+    struct egress_option egress;
     bool untrusted;
 };
 
@@ -87,18 +87,6 @@ static void set_untrusted_defaults(Orlop__Tenant *t) {
     t->tasks = t->volumes = t->ports = 10;
     t->link_bytes = 10 << 20;
     t->device_bytes = 50 << 20;
-}
-
-static int join_and_check_egress_rules(const struct usage *u, struct tenant_options *w) {
-    struct err err = {0};
-    for (size_t i = 0; i < w->egress_rules.n; i++) {
-        size_t len = strlen(w->egress);
-        snprintf(w->egress + len, sizeof w->egress - len, "%s%s", i ? "," : "",
-                 w->egress_rules.v[i]);
-    }
-    if (w->egress_rules.n && !*w->egress) return args_error(u, "--egress must not be empty");
-    if (str_eq(w->egress, "any")) *w->egress = 0;
-    return egress_check(w->egress, &err) < 0 ? args_error(u, "%s", err.text) : 0;
 }
 
 /* An amount that rounds to 0 would mean no limit. */
@@ -166,7 +154,7 @@ static int apply_options(const struct usage *u, const struct tenant_options *w, 
                   {"requests", w->requests, &t->requests},
                   {"connections", w->connections, &t->connections}};
     if (w->untrusted) set_untrusted_defaults(t);
-    if (w->egress_rules.n) t->egress = w->egress;
+    if (w->egress.rules.n) t->egress = w->egress.policy;
     if (w->isolation) t->isolation = (str_eq(w->isolation, "any") ? "" : w->isolation);
     if (w->userns && !*w->userns) return args_error(u, "--userns must be auto or host");
     if (w->userns) t->userns = w->userns;
@@ -249,7 +237,7 @@ static int create_or_update_tenant(struct cli *cli, const struct usage *u,
 static bool no_options_given(const struct tenant_options *w) {
     return !w->isolation && !w->cpus && !w->memory && !w->disk && !w->tasks && !w->volumes &&
            !w->ports && !w->requests && !w->connections && !w->bandwidth && !w->disk_rate &&
-           !w->cpuset && !w->app && !w->hosts.n && !w->egress_rules.n && !w->userns &&
+           !w->cpuset && !w->app && !w->hosts.n && !w->egress.rules.n && !w->userns &&
            !w->default_cpus && !w->default_memory && !has_sandbox_options(w);
 }
 
@@ -260,8 +248,7 @@ static int run_create_or_update(struct cli *cli, const struct usage *u, bool cre
     const struct opt opts[] = {
         {0, "untrusted", NULL, OPT_FLAG, &w.untrusted,
          "require KVM micro-VMs; set public egress and all quotas"},
-        {0, "egress", "RULE", OPT_LIST, &w.egress_rules,
-         "none, any, or (repeatable) public, CIDR or DNS name, with optional :PORT"},
+        {0, "egress", "RULE", OPT_LIST, &w.egress.rules, EGRESS_OPTION_HELP},
         {0, "isolation", "CLASS", OPT_TEXT, &w.isolation,
          "microvm (default if nodes support it), container or any"},
         {0, "userns", "MODE", OPT_TEXT, &w.userns,
@@ -305,9 +292,9 @@ static int run_create_or_update(struct cli *cli, const struct usage *u, bool cre
     if (!create && no_options_given(&w))
         r = args_error(u, "nothing to update: specify at least one option, such as --cpus");
     else
-        r = join_and_check_egress_rules(u, &w);
+        r = egress_option_join(u, &w.egress);
     if (!r) r = create_or_update_tenant(cli, u, &w, args.operands[0], create);
-    strv_fini(&w.egress_rules);
+    strv_fini(&w.egress.rules);
     strv_fini(&w.hosts);
     return r;
 }

@@ -6,7 +6,7 @@
 #include "proto/base/str.h"
 #include "scheduler/state/rows.h"
 
-enum { REMOVED_CLONE_BYTES = 4096 };
+enum { REMOVED_CLONE_BYTES = 8192 };
 
 const char *removed_clones_original_of(const struct state *s, const char *app) {
     const struct app *a = state_app(s, app);
@@ -16,6 +16,12 @@ const char *removed_clones_original_of(const struct state *s, const char *app) {
     for (size_t i = 0; a && i < a->spec->app->n_services; i++)
         if (*a->spec->app->services[i]->cloned_from) return a->spec->app->services[i]->cloned_from;
     return NULL;
+}
+
+const char *removed_clones_egress_of(const struct state *s, const char *app) {
+    const struct app *a = state_app(s, app);
+    const Orlop__RemovedClone *removed = map_get(&s->removed_clones, app);
+    return a ? a->spec->app->clone_egress : removed ? removed->egress : "";
 }
 
 int removed_clones_put(struct state *s, const Orlop__RemovedClone *m) {
@@ -47,6 +53,7 @@ int removed_clones_app_removing(struct state *s, const struct app *a, bool volum
 
     Orlop__RemovedClone m = ORLOP__REMOVED_CLONE__INIT;
     m.app = a->name;
+    m.egress = a->spec->app->clone_egress;
     m.original = removed_clones_original_of(s, a->name);
     return m.original && !volumes ? removed_clones_put(s, &m) : 0;
 }

@@ -10,6 +10,8 @@ enum { REMOVED_CLONES_MAX = 4096 }; /* for each tenant, and for the administrato
 
 /* The original's name if APP is a clone, whether it is deployed or down; otherwise NULL. */
 const char *removed_clones_original_of(const struct state *s, const char *app);
+/* App.clone_egress, also while the clone is down. */
+const char *removed_clones_egress_of(const struct state *s, const char *app);
 
 /* -EDQUOT: A is a clone, and `down` without -v could not record that. */
 must_use int removed_clones_check_room(const struct state *s, const struct app *a, struct err *why);

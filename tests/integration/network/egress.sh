@@ -62,6 +62,26 @@ explains closed 'closed: x-orlop.egress is none'
 expect_code 1 app run --quiet --rm -T closed wget -qO- http://11.0.0.1/
 expect_match "a one-off container" "Connection refused" "$out"
 
+# A clone has the original's secrets.
+copy() { orlop -p copy "$@"; }
+expect_code 2 orlop clone box copy --egress https://example.test
+expect_code 0 orlop clone box copy open closed
+for step in "ps" "up open" "down"; do
+    # shellcheck disable=SC2086 # several words
+    expect_code 0 copy $step
+    [ "$step" != down ] || expect_code 0 copy up open closed
+    expect_output 1 "Connection refused" copy exec -T open wget -qO- http://192.168.77.2/
+done
+expect_code 0 copy exec -T open wget -qO- http://closed/
+eventually 'open: this clone has the secrets of box, so its egress policy is none' copy why open
+expect_code 0 copy down -v
+for rule in any 192.168.77.2; do
+    expect_code 0 orlop clone box copy open closed --egress $rule
+    expect_code 0 copy exec -T open wget -qO- http://192.168.77.2/
+    expect_output 1 "Connection refused" copy exec -T closed wget -qO- http://192.168.77.2/
+    expect_code 0 copy down -v
+done
+
 agent=$(holder agent)
 kill -KILL "$agent"
 wait_until 30 fetch listed 3.example.test || fail "DNS does not return after the agent was killed"

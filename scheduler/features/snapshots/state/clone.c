@@ -10,7 +10,9 @@
 #include "data_only.h"
 #include "info.h"
 #include "pb_list.h"
+#include "proto/model/egress.h"
 #include "proto/model/microvm.h"
+#include "proto/model/upgrade.h"
 #include "scheduler/features/tenants/state/quota_disk.h"
 #include "scheduler/features/tenants/state/tenants.h"
 #include "scheduler/state/apply/apply.h"
@@ -310,13 +312,20 @@ static int plan_clone_of(struct cloning *c, const Orlop__App *original,
     c->swap->kind = ORLOP__SWAP__KIND__CLONE;
     c->swap->snapshot = c->snap->name;
     c->swap->app = arena_strdup(c->arena, tenant_beside(c->snap->app, c->asked->name, key));
-    const struct clone_options o = {c->asked->name, c->snap, c->asked->services,
-                                    c->asked->n_services, c->verification};
-    int r = spec_copy(original, c->snap->revision, &c->original);
+    const char *egress = *c->asked->egress ? c->asked->egress : EGRESS_NONE;
+    const struct clone_options o = {.name = c->asked->name,
+                                    .snap = c->snap,
+                                    .services = c->asked->services,
+                                    .n_services = c->asked->n_services,
+                                    .egress = c->inert || str_eq(egress, EGRESS_ANY) ? "" : egress,
+                                    .verification = c->verification};
+    int r = egress_check(o.egress, why);
+    if (!r) r = spec_copy(original, c->snap->revision, &c->original);
     if (!r) r = spec_seal(c->original);
     if (!r) r = check_selection(c, why);
     if (!r && c->inert) r = clone_make_inert(c->arena, ret->manifest, c->snap);
     if (!r) r = clone_app(c->arena, ret->manifest, &o, c->swap, why);
+    if (!upgrade_is_complete(c->s->rules)) ret->manifest->clone_egress = "";
     if (!r) r = admit_clone(c, ret->manifest, why);
     for (size_t i = 0; !r && i < c->spec->app->n_services; i++)
         r = clone_service(c, &c->spec->services[i], why);

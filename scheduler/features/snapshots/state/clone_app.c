@@ -11,11 +11,13 @@
 #include "pb_list.h"
 #include "proto/model/check_bounds.h"
 #include "proto/model/docker_socket.h"
+#include "proto/model/egress.h"
 #include "proto/model/microvm.h"
 #include "proto/model/shared_ns.h"
 #include "proto/model/standby.h"
 #include "proto/validate/check.h"
 #include "scheduler/state/data/locality.h"
+#include "scheduler/state/data/removed_clones.h"
 
 enum { CLONE_PORT_FIRST = 32768, CLONE_PORT_LAST = 60999 };
 
@@ -258,10 +260,15 @@ static int replace_extra_hosts(struct renaming *c) {
     return r;
 }
 
-/* A test restore must not reach, or take capacity from, anything else. */
+/* With the original's secrets, a clone would send its mail and charge its customers. */
+static void restrict_egress(const struct renaming *c, Orlop__Service *d) {
+    if (*c->app->clone_egress && d->n_networks && !str_eq(d->egress, EGRESS_NONE))
+        d->egress = c->app->clone_egress;
+}
+
+/* A test restore must not serve, or take capacity from, anything else. */
 static void isolate_service(Orlop__Service *d) {
     d->n_ports = 0;
-    if (d->n_networks) d->egress = "none";
     if (d->choice) d->choice->priority = 0;
 }
 
@@ -303,6 +310,7 @@ static void adapt_service_for_clone(struct renaming *c, Orlop__Service *d) {
     if (!*d->cloned_from) d->cloned_from = c->original;
 
     if (c->options->verification) isolate_service(d);
+    restrict_egress(c, d);
     use_ephemeral_ports(c, d);
     if (runs_beside_original(c)) drop_routes(c, d);
     if (*d->container_name && !keeps_name) rename_container(c, d);
@@ -452,12 +460,14 @@ int clone_app(struct arena *a, Orlop__App *app, const struct clone_options *o, O
                        name, CHECK_NAME_MAX);
     app->name = name;
     app->verification = o->verification;
+    app->clone_egress = o->egress;
     return adapt_app(&c, why);
 }
 
 int clone_app_again(const struct state *s, Orlop__App *app, const struct strv *only,
                     struct arena *a, struct strv *warnings, struct err *why) {
     struct clone_context context;
+    app->clone_egress = "";
     if (!clone_context_find(s, app, &context)) return 0;
     int r = check_app(app, why); /* its limits bound the work */
     if (r < 0) return r;
@@ -471,6 +481,9 @@ int clone_app_again(const struct state *s, Orlop__App *app, const struct strv *o
                          .original = context.original_name,
                          .later = &context,
                          .only = only};
+    if (context.original &&
+        !(app->clone_egress = arena_strdup(a, removed_clones_egress_of(s, context.key))))
+        return -ENOMEM;
     r = adapt_app(&c, why);
     const char *kind = context.preview ? "preview" : "clone";
     if (r == -EINVAL) return err_wrap(why, r, "%s is a %s of %s", app->name, kind, c.original);

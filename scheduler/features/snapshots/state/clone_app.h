@@ -17,7 +17,8 @@ struct clone_options {
     const Orlop__Snap *snap;
     const char *const *services; /* none: all that the snapshot has */
     size_t n_services;
-    bool verification; /* cut the clone off, and omit stateless services that cannot be cloned */
+    const char *egress; /* the policy of all its services; "": those of the original */
+    bool verification;  /* cut the clone off, and omit stateless services that cannot be cloned */
 };
 
 /* Renames APP, allocated in A. Volumes keep their keys and lose their tenant prefix. Bind mounts that the snapshot
