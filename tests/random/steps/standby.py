@@ -83,8 +83,7 @@ async def take_over(world: World, node: str) -> None:
     if had_db:
         record_lost_writes(world, next(command for command in reversed(world.history.commands) if command.line.startswith("recover")))
         world.clients.hosts["db"] = survivor
-    if was_leader:
-        world.workers.add(victim)
+    world.workers.add(victim)
 
     # Unlike downtime, this span explains failed requests without exempting them from the checkpoint.
     world.span("takeover", victims=world.nodes)
@@ -93,5 +92,5 @@ async def take_over(world: World, node: str) -> None:
         return
 
     await failures.repair(world)
-    if await checkpoint(world) and was_leader:
+    if await checkpoint(world):
         await rejoin_as_scheduler(world, victim, survivor)
