@@ -223,7 +223,7 @@ static int backup_run(struct cli *cli, int argc, char **argv) {
     auto_client struct client *c = NULL;
     int r = args_parse(cli, &run_usage, opts, false, argc, argv, &args);
     if (!r) r = client_open(cli, &c);
-    if (!r) r = backup_plan_print(c, cli->dry_run);
+    if (!r) r = backup_plan_print(c, dry_run);
     if (r || dry_run) return args_exit(r);
     return backup_request(c, ORLOP__BACKUP_METHOD__BACKUP_RUN, &no_request.base, NULL);
 }
