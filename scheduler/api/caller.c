@@ -106,6 +106,10 @@ void caller_set_request_fields(const struct state *s, const struct scope *q,
         if (!q->source_rights) r->commit = NULL;
         if (r->commit) sanitize_commit_info(r->commit);
         checkout_admit(s, r);
+    } else if (req->descriptor == &orlop__variable_change_request__descriptor) {
+        const Orlop__VariableChangeRequest *r = (void *) req;
+        for (size_t i = 0; i < r->n_set; i++)
+            r->set[i]->restricted = q->role == ROLE_DEVELOPER && upgrade_is_complete(s->rules);
     } else if (req->descriptor == &orlop__build_node_request__descriptor) {
         ((Orlop__BuildNodeRequest *) (void *) req)->unprivileged = false;
     } else if (req->descriptor == &orlop__build_node__descriptor) {

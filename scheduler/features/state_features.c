@@ -6,11 +6,14 @@
 extern const struct state_feature tenants_state, webhooks_state, images_state, snapshots_state,
     ingress_state, jobs_state, backups_state, canary_state, data_state, links_state, standby_state,
     sandboxes_state, usage_state, silences_state, sources_state, variables_state, previews_state,
-    sso_state, syslog_state;
+    sso_state, syslog_state, names_state;
 
 const struct state_feature *const state_features[] = {
-    &tenants_state,   &webhooks_state,  &images_state, &snapshots_state, &ingress_state,
-    &jobs_state,      &backups_state,   &canary_state, &data_state,      &links_state,
-    &standby_state,   &sandboxes_state, &usage_state,  &silences_state,  &sources_state,
-    &variables_state, &previews_state,  &sso_state,    &syslog_state,    NULL,
+    &tenants_state,   &webhooks_state, &images_state,
+    &snapshots_state, &ingress_state,  &jobs_state,
+    &backups_state,   &canary_state,   &data_state,
+    &links_state,     &standby_state,  &sandboxes_state,
+    &usage_state,     &silences_state, &sources_state,
+    &variables_state, &previews_state, &sso_state,
+    &syslog_state,    &names_state,    NULL,
 };

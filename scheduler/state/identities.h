@@ -81,6 +81,8 @@ const void *identities_next(const struct map *table, size_t *i);
 must_use int identities_forget_tenant(struct state *s, const char *tenant);
 /* The same for those of USER, which is not "" (users.h). -ENOMEM. */
 must_use int identities_revoke_user(struct state *s, const char *user);
+/* Revokes the credentials that operate only APP, and takes it from the other developers. */
+must_use int identities_revoke_app(struct state *s, const char *app);
 static inline bool identities_sign_in_has_ended(const Orlop__StoredPrincipal *p, int64_t now_ms) {
     return p->sign_in_until_unix_ms && p->sign_in_until_unix_ms <= now_ms;
 }

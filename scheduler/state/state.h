@@ -380,6 +380,7 @@ struct state {
     struct map data_diverged;
     struct map data_apps;      /* data_apps.h */
     struct map removed_clones; /* removed_clones.h */
+    struct map former_apps;    /* features/names */
     struct node **numbered;    /* by node number; NULL for unused numbers */
     uint32_t n_numbered;
     uint32_t last_number;   /* the highest node number in use */

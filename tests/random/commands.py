@@ -24,6 +24,7 @@ NOT_STEPS = {
     "backup passphrase": "it changes no data, and deriving the keys costs several CPU seconds",
     "image load": "it only adds images",
     "volume create, network create, network rm, secret create, secret rm": "the app uses no external resources",
+    "app rm": "it is `down -v`, and deletes the snapshots that later steps restore",
     "snapshot prune": "it only gives up copies that no service uses",
     "node label": "the app has no placement constraints",
     "tenant create, tenant update, tenant lock, tenant unlock, tenant rm": "the app has a bind mount, so it cannot belong to a tenant",

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "app_history.h"
+#include "app_rm.h"
 #include "cli/client/client.h"
 #include "cli/commands/data/app_revisions.h"
 #include "cli/commands/subcommand.h"
@@ -57,6 +58,7 @@ static const struct cli_command verbs[] = {
     {"history", "list an app's revisions", app_history},
     {"diff", "show the difference between two revisions", app_diff},
     {"rollback", "roll back to an older revision", app_rollback},
+    {"rm", "remove an app with all that belongs to it", app_rm},
     {0}};
 
 int cmd_app(struct cli *cli, int argc, char **argv) {

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "cmd_down.h"
+
 #include <errno.h>
 #include <stdio.h>
 
@@ -251,6 +253,25 @@ static int remove_all(struct cli *cli, struct client *c, const struct down *d, c
         if (r == EXIT_OK) say_kept(c, app, a);
         if (r == EXIT_OK) remove_images(c, &images);
     }
+    return r;
+}
+
+int down_remove_with_all_volumes(struct cli *cli, struct client *c, char *app, uint32_t wait_s,
+                                 bool *ret_found) {
+    const struct down d = {.volumes = true, .wait_s = wait_s, .rmi = "local"};
+    Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
+    const Orlop__AppStatusAnswer *status;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    struct err err = {0};
+    q.app = app;
+    int r = client_try(c, ORLOP__METHOD__APP_STATUS, &q, &a, &status, &err);
+    if (r < 0 && r != -ENOENT) return cli_fail(cli_exit_of(r), "%s", err.text);
+
+    const bool is_deployed = r == 0 && status->exists;
+    size_t n_volumes = 0;
+    r = is_deployed ? remove_all(cli, c, &d, app, &a) : 0;
+    if (!r) r = remove_left_volumes(c, app, &a, &n_volumes);
+    *ret_found = is_deployed || n_volumes;
     return r;
 }
 

@@ -87,7 +87,8 @@ static int check_tenant(const struct state *s, const Orlop__Entry *e, struct err
 static int write_of(struct state *s, const Orlop__Entry *e, struct buf *answer, struct err *why) {
     if (e->what_case == ORLOP__ENTRY__WHAT_APP_APPLY)
         return apply__app_apply(s, e->app_apply, answer, why);
-    if (e->what_case == ORLOP__ENTRY__WHAT_APP_REMOVE) return remove_app(s, e->app_remove, why);
+    if (e->what_case == ORLOP__ENTRY__WHAT_APP_REMOVE && !e->app_remove->belongings)
+        return remove_app(s, e->app_remove, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_APP_SCALE) return apply__app_scale(s, e->app_scale, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_NODE_LABEL)
         return apply__node_label(s, e->node_label, why);
@@ -140,7 +141,8 @@ static int admit_by_type(const struct state *s, Orlop__Entry__WhatCase what, con
     if (what == ORLOP__ENTRY__WHAT_APP_APPLY) return admit_deployment(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_APP_SCALE) return apply_admits_scale(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_APP_RUN) return apply_admits_run(s, r, why);
-    if (what == ORLOP__ENTRY__WHAT_APP_REMOVE) return apply__may_remove(s, r, why);
+    if (what == ORLOP__ENTRY__WHAT_APP_REMOVE && !((const Orlop__AppRemoveRequest *) r)->belongings)
+        return apply__may_remove(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_APP_RESTART) return apply__may_restart(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_APP_LIFE) return admit_life(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_CONTENT_CREATE) return secret_store_admit(s, r, why);

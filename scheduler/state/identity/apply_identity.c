@@ -594,6 +594,24 @@ int identities_revoke_user(struct state *s, const char *user) {
     return r;
 }
 
+int identities_revoke_app(struct state *s, const char *app) {
+    int r = 0;
+    map_each (const struct identity_row, row, &s->identities.tokens) {
+        Orlop__StoredToken *t = (void *) row->m;
+        if (str_eq(t->deploy_app, app) || !users_remove_app(t->apps, &t->n_apps, app))
+            forget_token(s, t);
+    }
+
+    purge_old_removed_principals(s);
+    map_each_while (!r, const struct identity_row, row, &s->identities.principals) {
+        Orlop__StoredPrincipal *p = (void *) row->m;
+        if (p->removed_unix_ms) continue;
+        if (str_eq(p->deploy_app, app) || !users_remove_app(p->apps, &p->n_apps, app))
+            r = revoke_principal(s, p);
+    }
+    return r;
+}
+
 int identities_end_sign_ins(struct state *s, int64_t until_ms) {
     const Orlop__StoredPrincipal *p;
     const Orlop__StoredToken *t;

@@ -81,6 +81,14 @@ int users_check_apps(enum role role, const char *const *apps, size_t n, struct e
     return 0;
 }
 
+bool users_remove_app(const char **apps, size_t *n, const char *app) {
+    const size_t had = *n;
+    *n = 0;
+    for (size_t i = 0; i < had; i++)
+        if (!str_eq(apps[i], app)) apps[(*n)++] = apps[i];
+    return *n || !had;
+}
+
 int users_check_name(const char *name, struct err *why) {
     size_t n = 0;
     while (isalnum((unsigned char) name[n]) || (name[n] && strchr("-_.@", name[n]))) n++;

@@ -33,6 +33,8 @@ struct user_grant users_grant_of(const struct state *s, const char *credential);
 
 /* -EINVAL unless a credential with ROLE can have these apps. */
 must_use int users_check_apps(enum role role, const char *const *apps, size_t n, struct err *why);
+/* Removes APP from a developer's *N APPS. Returns false if that was the last one. */
+bool users_remove_app(const char **apps, size_t *n, const char *app);
 /* -EINVAL unless NAME can be the name of a user. */
 must_use int users_check_name(const char *name, struct err *why);
 must_use int users_admit_revoke(const Orlop__UserRevokeRequest *r, struct err *why);

@@ -6,7 +6,9 @@
 #include "proto/base/mem.h"
 #include "proto/model/preview.h"
 #include "proto/validate/variables.h"
+#include "scheduler/state/admission/app_access.h"
 #include "scheduler/state/policy.h"
+#include "scheduler/state/release/app_history.h"
 #include "scheduler/state/rows.h"
 #include "scheduler/state/shares.h"
 #include "scheduler/state/state_feature.h"
@@ -97,7 +99,7 @@ static Orlop__Variable *find_old(const struct planned_row *c, const Orlop__Varia
 
 static bool same_content(const Orlop__Variable *a, const Orlop__Variable *b) {
     return str_eq(a->value, b->value) && str_eq(a->expression, b->expression) &&
-           a->data.len == b->data.len &&
+           a->restricted == b->restricted && a->data.len == b->data.len &&
            (!a->data.len || memcmp(a->data.data, b->data.data, a->data.len) == 0);
 }
 
@@ -221,6 +223,41 @@ static int admit_write(const struct state *s, Orlop__Entry__WhatCase what, const
     return r;
 }
 
+/* A developer's value that no administrator has deployed yet, or NULL. A may be NULL. */
+static const Orlop__Variable *find_unreviewed(const Orlop__AppVariables *m, const struct app *a) {
+    const struct spec *p = NULL;
+    for (size_t i = 0; a && (p = app_history_at(a, i)) && p->restricted; i++) continue;
+
+    for (size_t i = 0; m && i < m->n_variables; i++)
+        if (m->variables[i]->restricted &&
+            (!p || m->variables[i]->changed_unix_ms >= p->created_ms))
+            return m->variables[i];
+    return NULL;
+}
+
+/* The manifest does not say which setting came from which variable, so all of it gets the developer's limits. */
+static void list_access_beyond_developers(const struct state *s, Orlop__Entry__WhatCase what,
+                                          const void *request, struct consequences *list) {
+    const Orlop__AppApplyRequest *r = request;
+    char key[TENANT_FULL_MAX];
+    if (what != ORLOP__ENTRY__WHAT_APP_APPLY || r->restricted || r->commit || r->rollback_to)
+        return;
+
+    const char *name = state_app_key(s, r->app, key);
+    const struct app *found = state_app(s, name), *a = found && !found->removing ? found : NULL;
+    const Orlop__Variable *v = find_unreviewed(variables_find(s, name), a);
+    if (!v) return;
+
+    struct consequences denied = {.arena = list->arena};
+    if (app_access_check(s, a, r->app, &(struct strv){.v = r->only, .n = r->n_only}, &denied,
+                         NULL) == -ENOMEM)
+        list->arena->exhausted = true;
+    for (size_t i = 0; i < denied.n; i++)
+        consequence_add(list, CONSEQUENCE_WIDER_ACCESS, denied.v[i]->object,
+                        "check that this does not come from a stored value",
+                        "%s, and a developer has set %.100s", denied.v[i]->text, v->name);
+}
+
 static void entry_owner(const Orlop__Entry *e, const char **, const char **app) {
     if (e->what_case == ORLOP__ENTRY__WHAT_VARIABLE_CHANGE) *app = e->variable_change->app;
 }
@@ -269,6 +306,7 @@ static void fini(struct state *s) {
 const struct state_feature variables_state = {
     .apply = apply_entry,
     .admit = admit_write,
+    .list_consequences = list_access_beyond_developers,
     .entry_owner = entry_owner,
     .save = save,
     .load = load,
