@@ -216,11 +216,11 @@ case_a_killed_builder_leaves_nothing_in_the_way() {
     expect_output 0 "^again$" step blog "echo again"
 
     wait_until 120 has_no_builder || fail "the builder does not end"
-    expect_output 0 "^built.invalid.* shop " orlop image ls
+    expect_output 0 "^built.invalid.*:shop " orlop image ls
     expect_output 0 shop existing "$ORLOP_STATE_DIR/build/apps/shop"
     expect_code 0 orlop app rm shop
     expect_empty "the cache of a removed app" existing "$ORLOP_STATE_DIR/build/apps/shop"
-    expect_absent "the images of a removed app" '^built.invalid.* shop ' orlop image ls
+    expect_absent "the images of a removed app" '^built.invalid.*:shop ' orlop image ls
     expect_code 0 orlop image prune --builds -f
     expect_empty "the caches" existing "$ORLOP_STATE_DIR/build/apps"
     expect_empty "loop devices" sh -c "losetup -nO BACK-FILE | sed -n '\|$test_dir|p'"
