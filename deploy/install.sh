@@ -15,7 +15,8 @@ Usage: install.sh [OPTIONS] FILE|URL     install or upgrade; containers keep run
   --prefix DIR     default: /usr/local for root, otherwise ~/.local
   --sha256 HEX     the archive's checksum (default: from SHA256SUMS beside it)
   --public-key FILE
-                   require SHA256SUMS.sig beside it, signed with this SSH key
+                   require SHA256SUMS.sig beside it, signed with this SSH key;
+                   later upgrades require the same key
   --dependencies   install the distribution's packages for builds, routes and backups
   --microvm        also install QEMU, and the guest kernel from beside the archive
   --no-start       do not enable, start or restart the service
@@ -63,6 +64,7 @@ parse_arguments() {
     case $prefix in /?*) prefix=${prefix%/} ;; *) fail 2 "--prefix must be an absolute path other than /" ;; esac
     case $microvm,$prefix in ,* | 1,/usr/local | 1,/usr) ;; *) fail 2 "--microvm needs the prefix /usr/local or /usr" ;; esac
     record=$prefix/share/orlop/installed work=$prefix/.orlop-install new=$prefix/.orlop-install/new
+    [ -n "$public_key" ] || [ ! -e "$record.pub" ] || public_key=$record.pub
 }
 
 lock_prefix() {
@@ -93,11 +95,11 @@ fetch() { # FILE|URL DESTINATION
 }
 
 verify_signature() { # FILE
-    has ssh-keygen || fail 4 "--public-key needs ssh-keygen: install the OpenSSH client"
+    has ssh-keygen || fail 4 "checking the signature needs ssh-keygen: install the OpenSSH client"
     [ -r "$public_key" ] || fail 2 "cannot read the public key $public_key"
     tr -d '\r' <"$public_key" | sed -En 's/^(ssh|ecdsa|sk)-/builder &/p' >"$work/signers"
     [ -s "$work/signers" ] || fail 2 "$public_key contains no SSH public key"
-    fetch "${location%"$name"}SHA256SUMS.sig" "$work/signature" || fail 3 "cannot read the signature: put SHA256SUMS.sig beside $name"
+    fetch "${location%"$name"}SHA256SUMS.sig" "$work/signature" || fail 3 "cannot read the signature: put SHA256SUMS.sig beside $name, signed with $public_key"
     ssh-keygen -Y verify -f "$work/signers" -I builder -n orlop-release -s "$work/signature" <"$1" >/dev/null ||
         fail 3 "wrong signature: SHA256SUMS was changed, or not signed with $public_key; nothing was installed"
     echo "the release's signature is valid"
@@ -124,7 +126,9 @@ fetch_and_verify() {
     fetch "$source" "$work/archive" || fail 1 "cannot read $name"
     [ -z "$checksum" ] || verify "$work/archive" "$name" "$checksum"
     if [ -z "$checksum" ] || [ -n "$public_key" ]; then
-        fetch_checksums || fail 3 "cannot verify $name: put SHA256SUMS beside it, or use --sha256${public_key:+ without --public-key}"
+        hint=', or use --sha256'
+        [ -z "$public_key" ] || hint=", signed with $public_key"
+        fetch_checksums || fail 3 "cannot verify $name: put SHA256SUMS beside it$hint"
         checksum=$(while read -r sum file; do [ "$file" != "$name" ] || echo "$sum"; done <"$work/sums")
         [ -n "$checksum" ] || fail 3 "cannot verify $name: SHA256SUMS does not list it"
         verify "$work/archive" "$name" "$checksum"
@@ -334,6 +338,13 @@ install_files() {
     mv -f "$work/files" "$record.files"
 }
 
+store_public_keys() {
+    mkdir -p "${record%/*}"
+    cut -d ' ' -f 2- "$work/signers" >"$work/keys"
+    sync "$work/keys"
+    mv -f "$work/keys" "$record.pub"
+}
+
 install_orlop() {
     lock_prefix
     fetch_and_verify
@@ -345,6 +356,7 @@ install_orlop() {
     elif is_node "$prefix"; then
         fail 1 "$prefix has a node's installation, which includes the client; use the full archive or another --prefix"
     fi
+    [ -z "$public_key" ] || store_public_keys
     version=$(release_field version) action=start
     [ -z "$microvm" ] || action=restart # Orlop looks for QEMU only when it starts
     if [ "$(cat "$record.sha256" 2>/dev/null)" != "$checksum" ] || ! is_intact; then
@@ -400,7 +412,7 @@ remove_orlop() {
     if is_node "$prefix"; then remove_node; fi
     rm -f "$record.sha256" "$prefix/bin/orlop"
     grep -vxF ./share/orlop/install.sh "$record.files" | delete_files
-    rm -f "$record.files" "$prefix/share/orlop/install.sh"
+    rm -f "$record.pub" "$record.files" "$prefix/share/orlop/install.sh"
     for dir in lib/orlop libexec/orlop share/orlop share/doc/orlop share/doc/orlop-kernel; do
         find "$prefix/$dir" -depth -type d -exec rmdir {} + 2>/dev/null || true # keeps files that others have added
     done

@@ -77,7 +77,7 @@ static int install_if_missing(struct add *add) {
                         "%s has another release; name that one with --release, or run 'orlop node "
                         "upgrade' first",
                         host_label(h));
-    if (!r) release_files_note_unchecked_signature(&add->release);
+    if (!r && !release.signature) release_files_note_unchecked_signature();
     if (!r) r = host_install(h, &release);
     if (!r) memcpy(h->installed, release.archive.sha256, sizeof h->installed);
     return r;

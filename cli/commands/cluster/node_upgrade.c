@@ -128,13 +128,15 @@ static int upgrade_one(const struct upgrade *u, const struct host *h) {
 static int upgrade_nodes_in_order(const struct upgrade *u, const struct args *args) {
     size_t n = args->n ? (size_t) args->n : u->nodes->n_nodes;
     auto_free struct target *targets = need(mem_array(n + 1, sizeof *targets));
+    bool all_have_keys = true;
     int r = 0;
     for (size_t i = 0; !r && i < n; i++) {
         r = resolve_and_probe_host(u, args->n ? args->operands[i] : u->nodes->nodes[i]->name,
                                    args->n, &targets[i].host);
         if (!r) r = check_target_and_set_order(u, &targets[i]);
+        all_have_keys &= *targets[i].host.signing_keys != 0;
     }
-    if (!r) release_files_note_unchecked_signature(&u->release);
+    if (!r && !u->release.public_key && !all_have_keys) release_files_note_unchecked_signature();
     for (enum turn turn = TURN_UNFINISHED; turn < TURN__COUNT; turn++)
         for (size_t i = 0; !r && i < n; i++)
             if (targets[i].turn == turn) r = upgrade_one(u, &targets[i].host);

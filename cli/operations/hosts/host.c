@@ -120,6 +120,20 @@ static void parse_probe_value(const char *output, const char *key, char ret[stat
     snprintf(ret, FILES_HEX, "%.*s", (int) strcspn(value, "\n"), value);
 }
 
+static int parse_signing_keys(struct host *h, const char *output) {
+    static const char key[] = "orlop-signing-key=";
+    size_t used = 0;
+    for (const char *at = output; (at = strstr(at, key));) {
+        at += strlen(key);
+        used += (size_t) snprintf(h->signing_keys + used, sizeof h->signing_keys - used, "%.*s\n",
+                                  (int) strcspn(at, "\n"), at);
+        if (used >= sizeof h->signing_keys)
+            return cli_fail(EXIT_FAILED, "%s: its signing keys exceed %d bytes", host_label(h),
+                            RELEASE_KEYS_BYTES);
+    }
+    return 0;
+}
+
 int host_probe(struct host *h) {
     auto_free char *output = need(mem_zalloc(OUTPUT_BYTES));
     char machine[FILES_HEX];
@@ -143,13 +157,15 @@ int host_probe(struct host *h) {
     if (certificate && cert_inspect(certificate, &h->identity, &err) < 0)
         return cli_fail(EXIT_FAILED, "%s: its node certificate is damaged: %s", host_label(h),
                         err.text);
-    return 0;
+    return parse_signing_keys(h, output);
 }
 
 int host_load_release(const struct host *h, const struct release_source *source,
                       struct release_files *ret) {
     struct err err = {0};
-    if (release_files_load(source, h->arch, h->microvm, ret, &err) < 0)
+    auto_free char *name = need(mem_printf("the key that %s was installed with", host_label(h)));
+    const struct release_keys installed = {h->signing_keys, name};
+    if (release_files_load(source, &installed, h->arch, h->microvm, ret, &err) < 0)
         return cli_fail(EXIT_FAILED, "%s", err.text);
     if (!*h->glibc || !*ret->glibc || !version_is_older(h->glibc, ret->glibc)) return 0;
     return cli_fail(EXIT_FAILED,
@@ -165,6 +181,8 @@ int host_install(const struct host *h, const struct release_files *r) {
     host_print_progress(h, "installing Orlop %s for %s", r->version, h->arch);
     return run_script_over_ssh(h,
                                (const char *[]){"install", installer, archive, kernel,
-                                                r->archive.sha256, r->kernel.sha256, NULL},
+                                                r->archive.name, r->kernel.name, r->checksums,
+                                                r->signature ? r->signature : "",
+                                                r->keys ? r->keys : "", NULL},
                                r, NULL);
 }

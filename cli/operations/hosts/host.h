@@ -6,6 +6,7 @@
 #include "cli/client/ssh.h"
 #include "proto/identity/cert.h"
 #include "release_files.h"
+#include "release_signature.h"
 
 struct host {
     char url[3 * SSH_PART_MAX];
@@ -18,7 +19,8 @@ struct host {
     char
         installed[FILES_HEX]; /* checksum of the archive; "": none, or an unfinished installation */
     char kernel[FILES_HEX];   /* checksum of the guest kernel's archive, or "" */
-    bool is_member;           /* of some cluster, as IDENTITY */
+    char signing_keys[RELEASE_KEYS_BYTES]; /* those with which it was installed, one per line */
+    bool is_member;                        /* of some cluster, as IDENTITY */
     struct cert_info identity;
 };
 
@@ -31,7 +33,7 @@ static inline const char *host_label(const struct host *h) {
 void host_print_progress(const struct host *h, const char *fmt, ...) printf_like(2, 3);
 
 must_use int host_probe(struct host *h);
-/* Refuses a release that needs a newer glibc than the host has. */
+/* Refuses a release that needs a newer glibc than the host has. Unless SOURCE names a key, the host's keys apply. */
 must_use int host_load_release(const struct host *h, const struct release_source *source,
                                struct release_files *ret);
 /* Installs the release, and starts or restarts Orlop. */

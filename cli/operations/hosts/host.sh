@@ -6,7 +6,7 @@
 set -eu
 export PATH="/usr/local/bin:$PATH:/usr/sbin:/sbin" ORLOP_CONTEXT=default LC_ALL=C
 cd /
-restart_pending=/run/orlop-restart.pending kernel=orlop-kernel_upload_amd64.tar.gz
+restart_pending=/run/orlop-restart.pending
 
 fail() {
     echo "$*" >&2
@@ -22,14 +22,17 @@ step_probe() {
     [ -e $restart_pending ] || echo "orlop-installed=$(cat /usr/local/share/orlop/installed.sha256 2>/dev/null)"
     ! grep -qs ^./lib/orlop/kernel/ /usr/local/share/orlop/installed.files || echo orlop-microvm=1
     echo "orlop-kernel=$(cat /usr/local/lib/orlop/kernel/archive.sha256 2>/dev/null)"
+    sed 's/^/orlop-signing-key=/' /usr/local/share/orlop/installed.pub 2>/dev/null || true
     identity=${ORLOP_STATE_DIR:-/var/lib/orlop}/cluster/node.pem
     [ ! -e "$identity" ] || sed -n '/BEGIN CERTIFICATE/,/END CERTIFICATE/p' "$identity"
 }
 
-step_install() { # ARCHIVE_SHA256 KERNEL_SHA256|""
+step_install() { # ARCHIVE_NAME KERNEL_NAME|"" CHECKSUMS SIGNATURE|"" PUBLIC_KEYS|""
     touch $restart_pending
-    echo "$2  $kernel" >"$work/SHA256SUMS"
-    sh "$work/install.sh" --prefix /usr/local --dependencies ${2:+--microvm} --sha256 "$1" "$work/orlop.tar.gz"
+    printf %s "$3" >"$work/SHA256SUMS"
+    printf %s "$4" >"$work/SHA256SUMS.sig"
+    printf %s "$5" >"$work/release.pub"
+    sh "$work/install.sh" --prefix /usr/local --dependencies ${2:+--microvm} ${5:+--public-key "$work/release.pub"} "$work/$1"
     if ! has_systemd; then
         orlop dev --stop --keep
         step_start
@@ -76,8 +79,8 @@ if [ "$step" = install ]; then # INSTALLER_BYTES ARCHIVE_BYTES KERNEL_BYTES ARGU
     dd bs=1 count="$1" of="$work/install.sh" 2>/dev/null
     cat >"$work/upload"
     [ "$(wc -c <"$work/upload")" -eq $(($2 + $3)) ] || fail "the upload is incomplete"
-    head -c "$2" "$work/upload" >"$work/orlop.tar.gz"
-    tail -c "$3" "$work/upload" >"$work/$kernel"
+    head -c "$2" "$work/upload" >"$work/$4"
+    [ -z "$5" ] || tail -c "$3" "$work/upload" >"$work/$5"
     shift 3
 fi
 (umask 077 && touch /run/orlop-setup.lock)

@@ -12,10 +12,9 @@
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/platform/program.h"
-#include "release_signature.h"
 
 enum {
-    SUMS_BYTES = 1 << 20,
+    SUMS_BYTES = 64 << 10,
     FILE_BYTES = 512 << 20,
     NAME_AT = FILES_HEX + 1,
     TAR_TIMEOUT_MS = 120000
@@ -42,6 +41,7 @@ static int read_verified(const char *dir, const char *line, struct release_file 
     auto_free char *path = need(mem_printf("%s/%s", dir, line + NAME_AT));
     int r = fd_read_file(AT_FDCWD, path, FILE_BYTES, &ret->data, &ret->len);
     if (r < 0) return err_set(err, r, "cannot read %s", path);
+    snprintf(ret->name, sizeof ret->name, "%s", line + NAME_AT);
     files_sha256(ret->data, ret->len, ret->sha256);
     if (strncasecmp(line, ret->sha256, FILES_HEX - 1) == 0) return 0;
     return err_say(err, -EBADMSG, "wrong checksum: %s does not match SHA256SUMS; download it again",
@@ -65,8 +65,29 @@ static void read_required_glibc(const char *dir, const char *name, struct releas
     snprintf(ret->glibc, sizeof ret->glibc, "%.*s", (int) strspn(value, "0123456789."), value);
 }
 
-int release_files_load(const struct release_source *source, const char *arch, bool with_kernel,
-                       struct release_files *ret, struct err *err) {
+static int check_signature(const char *path, const char *key_file, struct release_keys keys,
+                           struct release_files *ret, struct err *err) {
+    if (key_file) {
+        const int r = release_signature_read_keys(key_file, &ret->keys, err);
+        if (r < 0) return r;
+        keys = (struct release_keys){ret->keys, key_file};
+    } else if (*keys.lines) {
+        ret->keys = need(mem_strdup(keys.lines));
+    } else {
+        return 0;
+    }
+
+    auto_free char *signature = need(mem_printf("%s.sig", path));
+    const int r = files_read_text(signature, SUMS_BYTES, &ret->signature, err);
+    if (r < 0)
+        return err_wrap(err, r, "cannot read the signature %s, which %s must have made", signature,
+                        keys.name);
+    return release_signature_verify(signature, ret->checksums, &keys, err);
+}
+
+int release_files_load(const struct release_source *source, const struct release_keys *installed,
+                       const char *arch, bool with_kernel, struct release_files *ret,
+                       struct err *err) {
     const char *dir = source->dir ? source->dir : ".";
     auto_free char *path = need(mem_printf("%s/SHA256SUMS", dir)), *text = NULL,
                    *pattern = need(mem_printf("orlop-[0-9]*-linux-%s.tar.gz", arch)),
@@ -80,7 +101,8 @@ int release_files_load(const struct release_source *source, const char *arch, bo
                        "cannot read %s: %s; --release names the directory with the release's "
                        "archives, install.sh and SHA256SUMS",
                        path, why.text);
-    if (source->public_key) r = release_signature_verify(path, text, source->public_key, err);
+    ret->checksums = need(mem_strdup(text));
+    r = check_signature(path, source->public_key, *installed, ret, err);
     if (r < 0) return r;
     for (char *rest = text, *line; (line = strsep(&rest, "\r\n"));)
         if (strlen(line) > NAME_AT) ensure(strv_add(&lines, line) == 0);
@@ -103,8 +125,7 @@ int release_files_load(const struct release_source *source, const char *arch, bo
     return r;
 }
 
-void release_files_note_unchecked_signature(const struct release_source *source) {
-    if (source->public_key) return;
+void release_files_note_unchecked_signature(void) {
     fputs("orlop: the release's signature was not checked; to check it, pass its builder's SSH key "
           "with --public-key FILE\n",
           stderr);
@@ -114,4 +135,7 @@ void release_files_fini(struct release_files *r) {
     mem_free(r->installer.data);
     mem_free(r->archive.data);
     mem_free(r->kernel.data);
+    mem_free(r->checksums);
+    mem_free(r->signature);
+    mem_free(r->keys);
 }

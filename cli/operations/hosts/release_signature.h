@@ -5,9 +5,19 @@
 
 #include "proto/base/err.h"
 
-/* Checks PATH.sig against the SSH public keys in KEY_FILE. TEXT is what the caller read from PATH, so that the file
- * cannot change between its verification and its use. */
-must_use int release_signature_verify(const char *path, const char *text, const char *key_file,
-                                      struct err *err);
+enum { RELEASE_KEYS_BYTES = 16 << 10 };
+
+struct release_keys {
+    const char *lines; /* SSH public keys, each with a line feed; "": none */
+    const char *name;  /* for messages */
+};
+
+/* Returns only the public keys of FILE, in case it is the private key by mistake. The caller frees RET. */
+must_use int release_signature_read_keys(const char *file, char **ret, struct err *err);
+
+/* Checks the signature in the file SIGNATURE. TEXT is what the caller has read, so that it cannot change between its
+ * verification and its use. */
+must_use int release_signature_verify(const char *signature, const char *text,
+                                      const struct release_keys *keys, struct err *err);
 
 #endif

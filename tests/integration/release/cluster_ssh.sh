@@ -144,8 +144,9 @@ wait_until 60 cluster_is 3 3 || fail "$(laptop orlop node ls)"
 echo "== a release in which only the guest kernel is new"
 sed -i /orlop-kernel_/d next/SHA256SUMS && rm next/orlop-kernel_*
 add_kernel next 3
+refused 1 "wrong signature.*the key that .* was installed with" laptop orlop node upgrade --release next
+sign next
 expect_output 0 "m1 already runs" laptop orlop node upgrade --release next
-expect "notes on the signature" 1 "$(grep -c 'signature was not checked' <<<"$out")"
 expect_kernel 3
 wait_until 60 cluster_is 3 3 || fail "$(laptop orlop node ls)"
 
@@ -213,6 +214,7 @@ expect_match "the node, and files sent through another architecture" "building o
 echo "== a scheduler is down"
 on 3 orlop dev --stop --keep >/dev/null
 wait_until 60 cluster_is 3 2 || fail "$(laptop orlop node ls)"
+sign .
 refused 1 "m3 is not ready" laptop orlop node upgrade --wait-timeout 1 m2
 expect_code 0 laptop orlop node add ann@192.0.2.3
 expect_match "the repair" "restarting" "$out"

@@ -30,6 +30,22 @@ case_valid_signature() {
     expect_absent "with a key" "not checked" installer --public-key builder.pub $archive
 }
 
+case_upgrades_need_the_key_of_the_installation() {
+    new_release
+    expect_code 0 installer --public-key builder.pub $archive
+    expect_output 0 "signature is valid" installer $archive
+    rm release/SHA256SUMS.sig
+    expect_output 3 "cannot read the signature.*installed.pub" installer $archive
+    expect_code 0 ssh-keygen -Y sign -f other -n orlop-release release/SHA256SUMS
+    expect_output 3 "wrong signature" installer $archive
+    expect_output 3 "wrong signature" installer --sha256 "$(sha256sum $archive | cut -d ' ' -f 1)" $archive
+
+    expect_code 0 installer --public-key other.pub $archive
+    expect_output 0 "signature is valid" installer $archive
+    expect_code 0 installer --remove
+    expect_empty "files after the removal" find prefix -type f
+}
+
 case_notes_without_a_key() {
     new_release
     expect_absent "without a key" "signature is valid" installer $archive

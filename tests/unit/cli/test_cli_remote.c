@@ -204,7 +204,8 @@ static void test_damaged_deploy_token_writes_nothing(void **) {
 static int load_release(const char *sums, const char *arch) {
     auto_release struct release_files r = {0};
     assert_int_equal(files_write_in_dir(".", sums, strlen(sums), NULL, "SHA256SUMS"), 0);
-    int result = release_files_load(&(struct release_source){0}, arch, false, &r, NULL);
+    int result = release_files_load(&(struct release_source){0}, &(struct release_keys){"", ""},
+                                    arch, false, &r, NULL);
     if (result == 0) assert_string_equal(r.version, "1.10.0");
     return result;
 }
