@@ -124,6 +124,7 @@ enum {
 
     RULES_AWAITED_LOSSES = 11, /* a service waits for data that was lost with a node */
     RULES_ALL_HOST_PATHS = 11, /* backups include writable host paths outside the project directory */
+    RULES_RESTRICTIONS_FIRST = 11, /* a candidate's new route restrictions apply before it is accepted */
     RULES_SHARED_START_FIRST = 11, /* `order: start-first` also holds for a service with writable mounts */
 };
 /* clang-format on */

@@ -24,10 +24,11 @@ enum { SIGNED_BYTES = 16 << 10, TIMEOUT_MS = 60000 };
 
 int release_signature_read_keys(const char *file, char **ret, struct err *err) {
     auto_free char *text = NULL;
-    auto_buf struct buf keys;
-    buf_init(&keys, RELEASE_KEYS_BYTES);
     int r = files_read_text(file, RELEASE_KEYS_BYTES - 2, &text, err);
     if (r < 0) return err_wrap(err, r, "cannot read the public key %s", file);
+
+    struct buf keys;
+    buf_init(&keys, RELEASE_KEYS_BYTES);
     for (char *rest = text, *line; (line = strsep(&rest, "\r\n"));)
         if (str_starts(line, "ssh-") || str_starts(line, "ecdsa-") || str_starts(line, "sk-"))
             buf_printf(&keys, "%s\n", line);

@@ -5,7 +5,7 @@
 
 #include "proto/base/err.h"
 
-enum { RELEASE_KEYS_BYTES = 16 << 10 };
+enum { RELEASE_KEYS_BYTES = 8 << 10 };
 
 struct release_keys {
     const char *lines; /* SSH public keys, each with a line feed; "": none */

@@ -17,6 +17,7 @@
 #include "scheduler/state/release/interim.h"
 #include "scheduler/state/release/partial.h"
 #include "scheduler/state/release/release.h"
+#include "scheduler/state/release/restrictions.h"
 #include "scheduler/state/release/trial.h"
 #include <errno.h>
 
@@ -164,13 +165,43 @@ static int seal_composed(const struct app *a, const Orlop__App *manifest, uint64
     return e;
 }
 
+/* Like restrictions_add_new(). */
+static int add_new_restrictions(const struct app *a, const Orlop__App *app,
+                                const struct spec *candidate, struct arena *arena,
+                                Orlop__App *ret) {
+    *ret = *app;
+    if (a->state->rules < RULES_RESTRICTIONS_FIRST) return 0;
+    return restrictions_add_new(app, candidate, arena, ret);
+}
+
+/* The containers of CANDIDATE can serve after a rejection too, until they are replaced, or for good if they have data.
+ * So its restrictions join the accepted release, unless that cannot hold them. */
+static int restrict_accepted(struct app *a, const struct spec *candidate) {
+    const struct spec *accepted = a->release.accepted;
+    SCOPED_ARENA(arena, SPEC_BUDGET_BYTES);
+    Orlop__App manifest;
+    int e = add_new_restrictions(a, accepted->app, candidate, &arena, &manifest);
+    if (e <= 0) return e;
+
+    struct spec *p = NULL;
+    struct err why = {0};
+    e = seal_composed(a, &manifest, accepted->revision, &p, &why);
+    if (!e) e = apply_check_switch(a, p, &why);
+    if (!e) e = candidate_add_variant(a, p);
+    if (!e) candidate_set_accepted(a, p);
+    spec_unref(p);
+    return e == -ENOMEM ? e : 0;
+}
+
 static int try_interim(const struct app *a, struct spec *requested, const enum trial *trials,
                        const Orlop__AppApplyRequest *r, enum interim_scope scope,
                        struct spec **ret) {
     SCOPED_ARENA(arena, SPEC_BUDGET_BYTES);
     struct err why = {0};
-    Orlop__App manifest;
-    int e = interim_manifest(a->release.accepted, requested, trials, scope, &arena, &manifest);
+    Orlop__App open, manifest;
+    int e = interim_manifest(a->release.accepted, requested, trials, scope, &arena, &open);
+    /* The accepted release cannot have a restriction that needs a service of the candidate. */
+    if (!e) e = add_new_restrictions(a, &open, requested, &arena, &manifest);
     if (e < 0) return e;
     if (draft_messages_equal(&manifest, requested->app)) {
         *ret = spec_ref(requested);
@@ -219,7 +250,8 @@ static int start_rollout(struct app *a, struct spec *p, const Orlop__AppApplyReq
                          const enum trial *trials) {
     const struct install how = {.request = r, .switch_service = deploy_service, .ctx = trials};
     struct spec *running = NULL;
-    int e = make_interim(a, p, trials, r, &running);
+    int e = restrict_accepted(a, p);
+    if (!e) e = make_interim(a, p, trials, r, &running);
     if (!e) e = record_revision(a, p, r);
     if (!e) e = candidate_begin(a);
     if (!e && running != p) e = candidate_add_variant(a, running);

@@ -5,7 +5,7 @@
 #include "proto/model/microvm.h"
 #include "proto/validate/host_access.h"
 #include "rules.h"
-#include "scheduler/state/rollback/restrictions.h"
+#include "scheduler/state/release/restrictions.h"
 
 static void add_wider_access(const struct manifest_change *c, const Orlop__Service *next,
                              const char *what, const char *detail) {

@@ -14,8 +14,8 @@
 
 #include "proto/model/data_mount.h"
 #include "proto/model/revision.h"
-#include "restrictions.h"
 #include "scheduler/state/release/release.h"
+#include "scheduler/state/release/restrictions.h"
 #include "scheduler/state/rules.h"
 #include "service_parts.h"
 #include "values.h"

@@ -24,7 +24,7 @@
 #include "scheduler/state/data/volname.h"
 #include "scheduler/state/placement/rules_place.h"
 #include "scheduler/state/release/release.h"
-#include "scheduler/state/rollback/restrictions.h"
+#include "scheduler/state/release/restrictions.h"
 #include "scheduler/state/rules.h"
 #include "selection.h"
 #include "subset.h"

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The settings that limit who can use a route. A rollback or restore keeps the current ones. Pure. */
-#ifndef ORLOP_SCHEDULER_STATE_ROLLBACK_RESTRICTIONS_H
-#define ORLOP_SCHEDULER_STATE_ROLLBACK_RESTRICTIONS_H
+/* The settings that limit who can use a route. A rollback or restore keeps the current ones, and those of a candidate
+ * apply before it is accepted. Pure. */
+#ifndef ORLOP_SCHEDULER_STATE_RELEASE_RESTRICTIONS_H
+#define ORLOP_SCHEDULER_STATE_RELEASE_RESTRICTIONS_H
 
-#include "scheduler/state/release/draft.h"
+#include "draft.h"
 
 /* APP's route for the host and path of R, in any service; or NULL. */
 const Orlop__Route *restrictions_find_route(const Orlop__App *app, const Orlop__Route *r);
@@ -16,5 +17,10 @@ void restrictions_keep(struct draft *d, Orlop__Service *def, const struct spec *
 /* The same for all services of *MANIFEST, which is replaced by a copy in ARENA if that changes it. -ENOMEM. */
 must_use int restrictions_keep_in_manifest(Orlop__App **manifest, const struct spec *current,
                                            struct arena *arena);
+
+/* RET is APP with the access controls that CANDIDATE adds or tightens. It is shallow, in ARENA, and not validated.
+ * Returns whether there are any, or -ENOMEM. */
+must_use int restrictions_add_new(const Orlop__App *app, const struct spec *candidate,
+                                  struct arena *arena, Orlop__App *ret);
 
 #endif
