@@ -266,8 +266,7 @@ power_cut() {
     expect "what the polite one said" "hello bye hello hello" "$(said)"
 }
 
-# The package goes with an app running; purged, it leaves only that app's data.
-removed() {
+remove_package() {
     (cd $shop && orlop down -v >/dev/null) || fail "down shop"
     dpkg -r orlop || fail "dpkg -r"
     [ -d /var/lib/orlop/volumes ] || fail "the volumes went with the package"
@@ -276,9 +275,24 @@ removed() {
     expect_empty "links" eval "ip -o link show | grep -o 'ol[vg][^:@]*'"
     expect_empty "mounts" grep -E ' /(var/lib|run)/orlop' /proc/self/mounts
     expect_absent "processes" orlop ps -e -ww -o exe=
+}
+expect_no_files() {
+    expect_empty "files" find / -xdev -ignore_readdir_race \( -path /proc -o -path /job -o -path "$root" -o -path $work -o -path /sys \) -prune -o -name '*orlop*' -print
+}
+
+# The package goes with an app running; purged, it leaves only that app's data.
+removed() {
+    remove_package
     expect_output 0 'has the data of apps, so it was kept' dpkg -P orlop
     expect_code 0 rm -r /var/lib/orlop
-    expect_empty "files" find / -xdev -ignore_readdir_race \( -path /proc -o -path /job -o -path "$root" -o -path $work -o -path /sys \) -prune -o -name '*orlop*' -print
+    expect_no_files
+}
+
+# If the shop was the only app, nothing is left.
+removed_without_data() {
+    remove_package
+    expect_code 0 dpkg -P orlop
+    expect_no_files
 }
 
 "$1"
