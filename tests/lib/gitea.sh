@@ -30,6 +30,9 @@ SSH_PORT = 2222
 SSH_SERVER_HOST_KEYS = $home/host_key
 [database]
 DB_TYPE = sqlite3
+; On a busy machine a write can hold the lock for longer than the default of 500 ms, and other requests then fail.
+SQLITE_TIMEOUT = 120000
+SQLITE_JOURNAL_MODE = WAL
 [security]
 INSTALL_LOCK = true
 PASSWORD_HASH_ALGO = pbkdf2_v1
