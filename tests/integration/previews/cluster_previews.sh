@@ -63,7 +63,7 @@ case_the_leader_dies_during_the_copy() {
 }
 
 case_previews_share_a_certificate() {
-    SIGNAL=SIGCONT expect_code 0 o preview up b
+    expect_code 0 o --env-file <(echo SIGNAL=SIGCONT) preview up b
     eventually '^original$' get b
     expect_output 0 "\*\.$domain" curl -sv --cacert acme-ca.crt "https://shop-b.$domain/rows"
     expect_absent "orders for single hosts" "acme.*host=shop-" cat "$test_dir"/[123]/run/logs/scheduler.log
