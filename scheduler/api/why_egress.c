@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "scheduler/session/denials.h"
 #include "scheduler/state/apps/names.h"
 #include "scheduler/state/policy.h"

@@ -7,6 +7,7 @@
 #include "proto/model/consequence.h"
 #include "proto/model/upgrade.h"
 #include "scheduler/features/backups/state/backups.h"
+#include "scheduler/state/policy.h"
 #include "scheduler/state/previews.h"
 #include "scheduler/state/rows.h"
 #include "scheduler/state/state_feature.h"
